@@ -12,12 +12,13 @@ Args = TypeVar("Args")
 
 
 def inputs_of(args: type) -> tuple[str, ...]:
-    """The names of all arguments, for `StatelessProvider.INPUTS`."""
-    return tuple(one.name for one in fields(args))
+    """Return the names of all arguments, for `StatelessProvider.INPUTS`."""
+    return tuple(field.name for field in fields(args))
 
 
 def all_but(inputs: Collection[str], *left_out: str) -> tuple[str, ...]:
-    """The inputs for `StatelessProvider.COMPARED`, by exclusion, so that a new input is compared by default.
+    """Return the inputs for `StatelessProvider.COMPARED`, by exclusion, so that a new input is compared by
+    default.
 
     Raises ValueError for a name that is not an input.
     """
@@ -29,11 +30,12 @@ def all_but(inputs: Collection[str], *left_out: str) -> tuple[str, ...]:
 
 
 def props_of(args: Any, resource: type[Resource], *secrets: str) -> dict[str, Any]:
-    """The arguments as Pulumi properties, with a placeholder for each output that the resource annotates.
+    """Return the arguments as Pulumi properties, with a placeholder for each output that the resource
+    annotates.
 
     secrets: the names of the arguments to mark as secret.
     """
-    props = {one.name: _plain(getattr(args, one.name)) for one in fields(args)}
+    props = {field.name: _plain(getattr(args, field.name)) for field in fields(args)}
     outputs = [name for name in inspect.get_annotations(resource) if name not in props]
     hidden = {name: pulumi.Output.secret(props[name]) for name in secrets}
     return {**props, **hidden, **dict.fromkeys(outputs)}
@@ -50,7 +52,7 @@ class ResourceOf(Resource, Generic[Args]):
         if self.SECRET_OUTPUTS:
             hidden = pulumi.ResourceOptions(additional_secret_outputs=list(self.SECRET_OUTPUTS))
             opts = pulumi.ResourceOptions.merge(opts, hidden)
-        declared = next(one for one in type(self).__mro__ if "PROVIDER" in vars(one))
+        declared = next(base for base in type(self).__mro__ if "PROVIDER" in vars(base))
         super().__init__(self.PROVIDER(), name, props_of(args, declared, *self.SECRET_INPUTS), opts)
 
 

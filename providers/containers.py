@@ -8,7 +8,9 @@ NOT_RUNNING = 3
 
 
 def list_containers(service: str, *, stopped: bool = False) -> str:
-    """A command that prints the service's container ids, newest first; with `stopped`, exited ones too."""
+    """Return a command that prints the service's container ids, newest first; with `stopped`, exited ones
+    too.
+    """
     return f"docker ps -{'aq' if stopped else 'q'} --filter {shlex.quote(f'label={SERVICE_LABEL}={service}')}"
 
 
@@ -19,11 +21,11 @@ def still_running(listing: str) -> str:
 
 
 def find_container(service: str, *, stopped: bool = False) -> str:
-    """A statement that sets `$c` to the id of the newest container, or to nothing."""
+    """Return a statement that sets `$c` to the id of the newest container, or to nothing."""
     return f"c=$({list_containers(service, stopped=stopped)} | head -n 1)"
 
 
 def require_container(service: str) -> str:
-    """Statements that set `$c` to the running container, or exit with NOT_RUNNING."""
+    """Return statements that set `$c` to the running container, or exit with NOT_RUNNING."""
     missing = f'{{ echo "no container of it runs" >&2; exit {NOT_RUNNING}; }}'
     return f'{find_container(service)}; [ -n "$c" ] || {missing}'

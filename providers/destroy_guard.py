@@ -78,7 +78,7 @@ class DestroyGuardProvider(StatelessProvider):
         if os.environ.get(SUPERVISED):
             return
         stack = _props["stack"]
-        if added := [one for one in self._to_guard if one not in _props.get("guards", ())]:
+        if added := [resource for resource in self._to_guard if resource not in _props.get("guards", ())]:
             message = (
                 f"a failed or targeted `up` gave stack {stack} {' and '.join(added)}; nothing was deleted."
                 " Run `up` again, with or without that change"

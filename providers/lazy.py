@@ -11,10 +11,10 @@ from pathlib import Path
 
 
 def exports(init_file: str) -> Callable[[str], object]:
-    """A module's `__getattr__` for the names that this file imports under `if TYPE_CHECKING`."""
+    """Return a module's `__getattr__` for the names that this file imports under `if TYPE_CHECKING`."""
     nodes = ast.walk(ast.parse(Path(init_file).read_bytes()))
     modules = {
-        one.name: node.module for node in nodes if isinstance(node, ast.ImportFrom) for one in node.names
+        name.name: node.module for node in nodes if isinstance(node, ast.ImportFrom) for name in node.names
     }
 
     def load(name: str) -> object:

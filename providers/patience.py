@@ -83,12 +83,12 @@ class Patience:
 
     @property
     def elapsed(self) -> float:
-        """Seconds since the wait began."""
+        """Return the seconds since the wait began."""
         return time.monotonic() - self._began
 
     @property
     def is_over(self) -> bool:
-        """Whether the wait has timed out."""
+        """Return whether the wait has timed out."""
         return time.monotonic() - self._progress_at > self.seconds
 
     def pauses(self) -> Iterator[None]:
@@ -110,7 +110,7 @@ class Patience:
         return moved
 
     def is_time_to_report(self) -> bool:
-        """True once every REPORT_SECONDS."""
+        """Return True once every REPORT_SECONDS."""
         if time.monotonic() - self._reported < REPORT_SECONDS:
             return False
         self._reported = time.monotonic()
@@ -121,12 +121,12 @@ class Patience:
         print(f"{who}: {what} ({self.elapsed:.0f} s)", file=sys.stderr, flush=True)
 
     def stuck(self, reason: str) -> str:
-        """The part of an error message that describes the timeout."""
+        """Return the part of an error message that describes the timeout."""
         return f"there was no progress for {self.seconds:.0f} s (last seen: {reason})"
 
 
 def size_text(kilobytes: int) -> str:
-    """A readable size: "12 MiB", "1.4 GiB"."""
+    """Return a readable size: "12 MiB", "1.4 GiB"."""
     if kilobytes < 1024 * 1024:
         return f"{kilobytes // 1024} MiB"
     return f"{kilobytes / 1024 / 1024:.1f} GiB"

@@ -4,6 +4,6 @@ import re
 
 
 def numbers_in(text: str) -> tuple[int, ...]:
-    """The first dotted version: (3, 7, 4) for `etcd Version: 3.7.4`. Empty if there is none."""
+    """Return the first dotted version: (3, 7, 4) for `etcd Version: 3.7.4`. Empty if there is none."""
     found = re.search(r"\d+(\.\d+)+", text)
     return tuple(map(int, found[0].split("."))) if found else ()

@@ -37,13 +37,13 @@ class AgentReport(Report):
 
     @property
     def progress(self) -> str:
-        """The progress of the initial copy."""
+        """Return the progress of the initial copy."""
         sizes = f"{size_text(self.copied >> 10)} of about {size_text(max(self.total, self.copied) >> 10)}"
         return f"{sizes}, {self.table}" if self.table else sizes
 
 
 def agent_name(member: str) -> str:
-    """The service of the agent beside a member: `replication-1` is beside `galera-1`."""
+    """Return the service of the agent beside a member: `replication-1` is beside `galera-1`."""
     return f"replication-{member.rpartition('-')[2]}"
 
 
@@ -63,12 +63,16 @@ def ask_agent(session: Session, server: str, service: str) -> AgentReport:
             server=server, state="absent", problems=[f"the agent last reported {age:.0f} s ago"]
         )
     return AgentReport(
-        server=server, **{one.name: found[one.name] for one in fields(AgentReport) if one.name in found}
+        server=server,
+        **{field.name: found[field.name] for field in fields(AgentReport) if field.name in found},
     )
 
 
 def reach_agent(target: Target, service: str, *, seconds: float, server: str = "") -> AgentReport:
-    """Like `ask_agent`, in a new session. An unreachable server gives an `absent` report, not an error."""
+    """Query the agent like `ask_agent`, in a new session.
+
+    An unreachable server gives an `absent` report, not an error.
+    """
     try:
         with connect(target, deadline_seconds=seconds) as session:
             return ask_agent(session, server or session.name, service)
@@ -77,11 +81,11 @@ def reach_agent(target: Target, service: str, *, seconds: float, server: str = "
 
 
 def holders_report(reports: Sequence[AgentReport]) -> AgentReport:
-    """The report of the active agent, or an error report with each agent's reason if none is active."""
+    """Return the active agent's report, or an error report with each agent's reason if none is active."""
     for report in reports:
         if report.state not in ("idle", "absent"):
             return report
-    reasons = [f"{one.server}: {problem}" for one in reports for problem in one.problems]
+    reasons = [f"{report.server}: {problem}" for report in reports for problem in report.problems]
     return AgentReport(server="", state="error", problems=["no member is replicating", *reasons])
 
 
@@ -106,7 +110,7 @@ class ReplicationStartedProvider(StatelessProvider):
         return CreateResult("replication", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Like `create`, but tolerates errors, so that a standby can be changed while its source is down."""
+        """Act like `create`, but tolerate errors, so that a standby can change while its source is down."""
         _await_start(_news, is_new=False)
         return UpdateResult(outs=without_provider(_news))
 
@@ -124,7 +128,7 @@ def _await_start(props: Mapping[str, Any], *, is_new: bool) -> None:
     def poll() -> AgentReport | NotYet:
         report = holders_report([reach_agent(target, service, seconds=8) for target, service in agents])
         patience.saw("progress", (report.state, report.copied))
-        for warning in [one for one in report.warnings if one not in warned]:
+        for warning in [warning for warning in report.warnings if warning not in warned]:
             patience.report("replication", f"warning: {warning}")
         warned.update(report.warnings)
         if report.state == "copying":

@@ -55,7 +55,7 @@ class Revisions(Resource, module="changes", name="Revisions"):
         super().__init__(RevisionsProvider(), name, {"now": dict(now), "revisions": None}, opts)
 
     def of(self, name: str) -> pulumi.Output[Any]:
-        """The revision of one value."""
+        """Return the revision of one value."""
         return self.revisions.apply(lambda known: known[name])
 
 

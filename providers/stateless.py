@@ -47,7 +47,9 @@ class StatelessProvider(ResourceProvider):
         return CheckResult(news, [])
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """Replacement for a changed identity, update for a changed compared input or an unknown one."""
+        """Plan a replacement for a changed identity, and an update for a changed compared input or an unknown
+        one.
+        """
         replaces = [key for key in self.IDENTITY if self._replaced(key, _olds.get(key), _news.get(key))]
         if replaces:
             return DiffResult(changes=True, replaces=replaces, delete_before_replace=self.DELETE_FIRST)
@@ -73,17 +75,20 @@ class StatelessProvider(ResourceProvider):
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def taken_over(self, olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, Any]:
-        """The new inputs merged with the old outputs, without inputs that were removed."""
+        """Return the new inputs merged with the old outputs, without inputs that were removed."""
         kept = {key: value for key, value in olds.items() if key not in self.INPUTS}
         return without_provider({**kept, **news})
 
     def found(self, id_: str, outs: Mapping[str, Any]) -> ReadResult:
-        """The result of `read` for a resource that exists. Without the inputs, all would show as changed."""
+        """Return the result of `read` for a resource that exists.
+
+        Without the inputs, all would show as changed.
+        """
         clean = without_provider(outs)
         return ReadResult(id_, outs=clean, inputs={key: clean[key] for key in self.INPUTS if key in clean})
 
     def unseen(self, id_: str, props: Mapping[str, Any], reason: Exception) -> ReadResult:
-        """The result of `read` for an unreachable resource: warns, and keeps the recorded state."""
+        """Return the result of `read` for an unreachable resource: warns, and keeps the recorded state."""
         print(f"warning: {id_} could not be read, so its recorded state is kept: {reason}", file=sys.stderr)
         return self.found(id_, props)
 
@@ -110,17 +115,17 @@ class RepeatedProvider(StatelessProvider):
 
 
 def gone() -> ReadResult:
-    """The result of `read` for a resource that no longer exists."""
+    """Return the result of `read` for a resource that no longer exists."""
     return ReadResult("", outs={})
 
 
 def without_provider(props: Mapping[str, Any]) -> dict[str, Any]:
-    """A copy without `__provider`, which the plugin adds to every dictionary that it is given."""
+    """Return a copy without `__provider`, which the plugin adds to every dictionary that it is given."""
     return {key: value for key, value in props.items() if key != "__provider"}
 
 
 def holds_unknown(value: Any) -> bool:
-    """Whether a value, or anything inside it, is not known before the deployment runs."""
+    """Return whether a value, or anything inside it, is not known before the deployment runs."""
     if isinstance(value, Mapping):
         return any(holds_unknown(item) for item in value.values())
     if isinstance(value, list | tuple):
@@ -129,7 +134,7 @@ def holds_unknown(value: Any) -> bool:
 
 
 def changed(old: Any, new: Any) -> bool:
-    """Whether two values are known to differ.
+    """Return whether two values are known to differ.
 
     Unknown parts count as equal, 1 equals 1.0, and a missing key equals None, because Pulumi drops None.
     """
@@ -143,7 +148,7 @@ def changed(old: Any, new: Any) -> bool:
 
 
 def whole(props: Mapping[str, Any], key: str, default: int | None = None) -> int:
-    """A numeric property as an int; Pulumi passes every number as a float.
+    """Return a numeric property as an int; Pulumi passes every number as a float.
 
     Raises KeyError if it is missing and there is no default.
     """

@@ -11,7 +11,7 @@ _NOT_THEIRS = 3
 
 
 def with_mirrors(settings: str, mirrors: Sequence[str]) -> str:
-    """The text of a daemon.json with these mirrors after its own; unchanged if it has them all.
+    """Return the text of a daemon.json with these mirrors after its own; unchanged if it has them all.
 
     Raises ValueError when it is not a JSON object.
     """
@@ -20,7 +20,7 @@ def with_mirrors(settings: str, mirrors: Sequence[str]) -> str:
         message = "it is not a JSON object"
         raise ValueError(message)
     own = document.get(_KEY) or []
-    missing = [one for one in mirrors if one.rstrip("/") not in {known.rstrip("/") for known in own}]
+    missing = [mirror for mirror in mirrors if mirror.rstrip("/") not in {known.rstrip("/") for known in own}]
     return json.dumps({**document, _KEY: [*own, *missing]}, indent=2) + "\n" if missing else settings
 
 

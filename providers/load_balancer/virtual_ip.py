@@ -79,7 +79,7 @@ def views(
 
 
 def unfit(seen: Mapping[str, View], address: str) -> Iterator[Fault]:
-    """Why the network cannot carry the address, as far as can be seen before keepalived runs."""
+    """Yield why the network cannot carry the address, as far as can be seen before keepalived runs."""
     fix = f"put all servers in one layer-2 network (VLAN), {_OTHERWISE}"
     for name, view in seen.items():
         if view.isolated and len(seen) > 1:
@@ -92,12 +92,12 @@ def unfit(seen: Mapping[str, View], address: str) -> Iterator[Fault]:
     if foreign := [name for name, view in seen.items() if view.holds and not view.configured]:
         yield Fault(foreign[0], f"{address} is already one of its own addresses", free)
     elif not any(view.configured for view in seen.values()):
-        hearing = [name for name, view in seen.items() if view.answer]
-        yield from (Fault(name, f"another host already answers at {address}", free) for name in hearing[:1])
+        answered = [name for name, view in seen.items() if view.answer]
+        yield from (Fault(name, f"another host already answers at {address}", free) for name in answered[:1])
 
 
 def broken(seen: Mapping[str, View], address: str) -> Iterator[Fault]:
-    """The faults once keepalived is set up: it must run everywhere, with one holder that all reach."""
+    """Yield the faults once keepalived is set up: it must run everywhere, with one holder that all reach."""
     for name, view in seen.items():
         if not view.configured:
             yield Fault(name, f"its keepalived is not set up for {address}", "run `galera-swarm up`")

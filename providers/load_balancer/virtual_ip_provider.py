@@ -57,8 +57,8 @@ class VirtualIpProvider(StatelessProvider):
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         """Departing servers release the address first, or they would hold it together with the next."""
-        staying = {(one["name"], one["server_id"]) for one in _news["servers"]}
-        _remove(one for one in _olds["servers"] if (one["name"], one["server_id"]) not in staying)
+        staying = {(server["name"], server["server_id"]) for server in _news["servers"]}
+        _remove(server for server in _olds["servers"] if (server["name"], server["server_id"]) not in staying)
         _set_up(_news)
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
@@ -74,8 +74,8 @@ class VirtualIp(ResourceOf[VirtualIpArgs], module="load-balancer", name="Virtual
 
 
 def _set_up(props: Mapping[str, Any]) -> None:
-    address, servers = str(props["address"]), {one["name"]: one for one in props["servers"]}
-    private_ips = {name: one["private_ip"] for name, one in servers.items()}
+    address, servers = str(props["address"]), {server["name"]: server for server in props["servers"]}
+    private_ips = {name: server["private_ip"] for name, server in servers.items()}
 
     def refuse(reason: str) -> NoReturn:
         message = f"loadBalancer.virtualIp {address} does not work: {reason}"
@@ -84,9 +84,9 @@ def _set_up(props: Mapping[str, Any]) -> None:
     with ExitStack() as stack:
         sessions: dict[str, Session] = {
             name: stack.enter_context(
-                connect(Target.from_inputs(one["ssh"]), deadline_seconds=CONNECT_SECONDS)
+                connect(Target.from_inputs(server["ssh"]), deadline_seconds=CONNECT_SECONDS)
             )
-            for name, one in servers.items()
+            for name, server in servers.items()
         }
 
         def inspect() -> dict[str, View]:

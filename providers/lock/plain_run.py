@@ -25,7 +25,7 @@ class PlainRun:
     ) -> None:
         self._begun = time.time()
         self.lock = ServerLock(stack, f"pulumi {verb}", servers, keys, root).__enter__()
-        self.copies = [one for one in self.lock.held if one.text]
+        self.copies = [session for session in self.lock.held if session.text]
         threading.Thread(target=self._end_with, args=[os.getppid()], daemon=True).start()
 
     def outdate_copies(self) -> None:

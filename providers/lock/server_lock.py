@@ -45,7 +45,7 @@ class LockedError(Exception):
 
 
 def operator() -> str:
-    """USER@HOST of whoever runs this command, for others to read."""
+    """Return USER@HOST of whoever runs this command, for others to read."""
     try:
         user = getpass.getuser()
     except (KeyError, OSError):  # a container's user may have no name
@@ -154,8 +154,8 @@ class ServerLock:
         self, stack: str, purpose: str, servers: Sequence[Server], other_keys: Sequence[str], root: Path
     ) -> None:
         self._stack = stack
-        ordered = sorted(servers, key=lambda one: one["hostname"])
-        self.sessions = [Session(one, stack, other_keys, root) for one in ordered]
+        ordered = sorted(servers, key=lambda server: server["hostname"])
+        self.sessions = [Session(server, stack, other_keys, root) for server in ordered]
         since = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime())
         holder = {"by": operator(), "pid": os.getpid(), "purpose": purpose, "since": since}
         self._holder = json.dumps({**holder, "token": secrets.token_hex(8)})
@@ -184,7 +184,7 @@ class ServerLock:
 
     @property
     def held(self) -> list[Session]:
-        return [one for one in self.sessions if one.is_held]
+        return [session for session in self.sessions if session.is_held]
 
     def send(self, line: str) -> None:
         """Send a line to lock.sh on every server where the lock is held."""
@@ -195,9 +195,9 @@ class ServerLock:
     def sparing(self, name: str) -> Iterator[None]:
         """Close our session on one server for the block, provided that another server holds the lock."""
         with self._retaking:
-            if any(one.name != name for one in self.held):
+            if any(session.name != name for session in self.held):
                 self._spared = name
-                for session in (one for one in self.sessions if one.name == name):
+                for session in (session for session in self.sessions if session.name == name):
                     session.release()
         try:
             yield
@@ -210,17 +210,23 @@ class ServerLock:
         commands."""
         with ThreadPoolExecutor(AT_ONCE) as pool:
             list(pool.map(Session.connect, sessions))
-            ready = [one for one in sessions if one.answer == "ready"]
+            ready = [session for session in sessions if session.answer == "ready"]
             for group in (ready[:1], ready[1:]):
-                list(pool.map(lambda one: one.take(self._holder), group))
+                list(pool.map(lambda session: session.take(self._holder), group))
                 # Our own text: a machine that is listed twice, or a broken session that has not expired.
-                if others := [one.text for one in group if one.answer == "held" and one.text != self._holder]:
+                if others := [
+                    session.text
+                    for session in group
+                    if session.answer == "held" and session.text != self._holder
+                ]:
                     return others[0] or "{}"
         return ""
 
     @property
     def _has_expired(self) -> bool:
-        """Whether the lock has expired, by the wall clock, which includes time that the workstation slept."""
+        """Return whether the lock has expired, by the wall clock, which includes time that the workstation
+        slept.
+        """
         return time.time() - self._last_beat > EXPIRY_SECONDS
 
     def _beat(self) -> None:
@@ -241,15 +247,17 @@ class ServerLock:
                 with ThreadPoolExecutor(AT_ONCE) as pool:
                     list(pool.map(Session.release, self.sessions))
                 self._last_beat = time.time()
-            free = [one for one in self.sessions if not one.is_held and not one.is_denied]
-            missing, had_none = [one for one in free if one.name != self._spared], not self.held
-            holder = self._take(missing) or next((one.intruder for one in missing if one.intruder), "")
+            free = [session for session in self.sessions if not session.is_held and not session.is_denied]
+            missing, had_none = [session for session in free if session.name != self._spared], not self.held
+            holder = self._take(missing) or next(
+                (session.intruder for session in missing if session.intruder), ""
+            )
         if holder and had_none:
             self._stop(f"the lock had expired, and was taken by {_described(_parsed(holder))}")
         elif self.held and (check := self.late_check):
             self.late_check = None
             try:
-                check([one.text for one in self.held])
+                check([session.text for session in self.held])
             except Exception as exc:  # noqa: BLE001 - the caller's own
                 self._stop(str(exc))
 

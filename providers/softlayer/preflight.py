@@ -67,7 +67,10 @@ def _probe(endpoint: str, username: str, api_key: str) -> None:
 
 
 def _proxies(endpoint: str) -> dict[str, str]:
-    """The proxy that the real calls will use. Unlike their library, urllib does not know `all_proxy`."""
+    """Return the proxy that the real calls will use.
+
+    Unlike their library, urllib does not know `all_proxy`.
+    """
     given, url = urllib.request.getproxies(), urlsplit(endpoint)
     proxy = given.get(url.scheme) or given.get("all")
     return {url.scheme: proxy} if proxy and url.hostname not in LOOPBACK_HOSTS else {}

@@ -19,7 +19,7 @@ _OPENSSH_MAGIC = b"openssh-key-v1\0"
 
 @contextmanager
 def agent_keys(only: str | None = None) -> Iterator[Sequence["paramiko.PKey"]]:
-    """The keys of the agent at SSH_AUTH_SOCK, usable inside the block; none without an agent.
+    """Yield the keys of the agent at SSH_AUTH_SOCK, usable inside the block; none without an agent.
 
     only: a public key as "<type> <base64>", to leave out all others.
     """
@@ -30,7 +30,7 @@ def agent_keys(only: str | None = None) -> Iterator[Sequence["paramiko.PKey"]]:
 
 
 def read_key(path: Path) -> tuple[str, str | None]:
-    """A key file as `Target.private_key` and `Target.agent_key`. Raises AccessDeniedError."""
+    """Return a key file as `Target.private_key` and `Target.agent_key`. Raises AccessDeniedError."""
     try:
         text = path.read_text(errors="replace")
         return ("", public_key(path)) if needs_agent(text) else (text, None)
@@ -43,7 +43,7 @@ def read_key(path: Path) -> tuple[str, str | None]:
 
 
 def needs_agent(text: str) -> bool:
-    """Whether a key file needs an agent, because it is encrypted or is a public key."""
+    """Return whether a key file needs an agent, because it is encrypted or is a public key."""
     fields = _openssh_fields(text)
     if fields:
         return fields[0] != b"none"
@@ -51,7 +51,10 @@ def needs_agent(text: str) -> bool:
 
 
 def public_key(path: Path) -> str | None:
-    """The public key of a key file as "<type> <base64>"; None if neither it nor its `.pub` file has it."""
+    """Return the public key of a key file as "<type> <base64>".
+
+    The result is None if neither it nor its `.pub` file has it.
+    """
     text = path.read_text(errors="replace")
     fields = _openssh_fields(text)
     if fields:
@@ -66,7 +69,7 @@ def _public_line(text: str) -> str | None:
 
 
 def _openssh_fields(text: str) -> tuple[bytes, bytes] | None:
-    """Cipher and public key of a private key in OpenSSH's format, which stores both unencrypted."""
+    """Return the cipher and public key of an OpenSSH private key, whose format stores both unencrypted."""
     try:
         raw = base64.b64decode("".join(line for line in text.splitlines() if "-----" not in line))
     except (binascii.Error, ValueError):
@@ -74,12 +77,12 @@ def _openssh_fields(text: str) -> tuple[bytes, bytes] | None:
     if not raw.startswith(_OPENSSH_MAGIC):
         return None
     head = _strings(raw[len(_OPENSSH_MAGIC) :], 3)
-    key_offset = len(_OPENSSH_MAGIC) + sum(4 + len(one) for one in head) + 4
+    key_offset = len(_OPENSSH_MAGIC) + sum(4 + len(field) for field in head) + 4
     return head[0], _strings(raw[key_offset:], 1)[0]
 
 
 def _strings(raw: bytes, count: int) -> list[bytes]:
-    """The first `count` length-prefixed strings in SSH's wire format."""
+    """Return the first `count` length-prefixed strings in SSH's wire format."""
     found = []
     for _ in range(count):
         end = 4 + int.from_bytes(raw[:4])
@@ -89,7 +92,7 @@ def _strings(raw: bytes, count: int) -> list[bytes]:
 
 
 def is_known_host(address: str, port: int, host_key: str) -> bool:
-    """Whether the user's ~/.ssh/known_hosts lists this key for the host."""
+    """Return whether the user's ~/.ssh/known_hosts lists this key for the host."""
     import paramiko
 
     file = Path.home() / ".ssh" / "known_hosts"

@@ -37,7 +37,7 @@ _PAUSES = (0.2, 0.4, 0.8, 1.5, 2.0)
 def connect(
     target: Target, *, deadline_seconds: float, denied_seconds: float | None = None
 ) -> Iterator[Session]:
-    """A session to the target, closed at the end of the block.
+    """Yield a session to the target, closed at the end of the block.
 
     Refused connections, timeouts and broken handshakes are retried with jitter until the deadline, and a
     refused key for `denied_seconds`. Raises HostKeyChangedError at once on a host key mismatch,
@@ -66,7 +66,7 @@ def _log_in(target: Target, stack: ExitStack, seconds: float, denied: float) -> 
 
 
 def presented_host_key(session: Session) -> str:
-    """The host key of the server at the other end, as "<type> <base64>"."""
+    """Return the host key of the server at the other end, as "<type> <base64>"."""
     return _format_key(session._transport.get_remote_server_key())
 
 
@@ -76,7 +76,10 @@ def _format_key(key: "paramiko.PKey") -> str:
 
 @contextmanager
 def offered_keys(target: Target) -> Iterator[Sequence["paramiko.PKey"]]:
-    """The keys to log in with, in order. Raises AccessDeniedError for a private key that cannot be read."""
+    """Yield the keys to log in with, in order.
+
+    Raises AccessDeniedError for a private key that cannot be read.
+    """
     if target.private_key:
         yield [_load_key(target)]
         return
@@ -85,7 +88,7 @@ def offered_keys(target: Target) -> Iterator[Sequence["paramiko.PKey"]]:
         for file in () if target.agent_key else DEFAULT_KEYS:
             with suppress(AccessDeniedError):
                 key = _load_key(replace(target, private_key=read_key(Path(file).expanduser())[0]))
-                found += [key] * (key.asbytes() not in {one.asbytes() for one in found})
+                found += [key] * (key.asbytes() not in {key.asbytes() for key in found})
         yield found
 
 
@@ -140,7 +143,10 @@ def _attempt(
         if target.host_key:
             # Other types come last, so that a server without a key of this type presents the one it has.
             options, wanted = transport.get_security_options(), _signatures(target.host_key.split()[0])
-            options.key_types = (*wanted, *(one for one in options.key_types if one not in wanted))
+            options.key_types = (
+                *wanted,
+                *(key_type for key_type in options.key_types if key_type not in wanted),
+            )
         transport.start_client(timeout=seconds)
         _verify(target, transport)
         _authenticate(transport, target.user, keys)
@@ -194,7 +200,7 @@ def _key_changed_message(target: Target) -> str:
 
 
 def _signatures(kind: str) -> tuple[str, ...]:
-    """The signature algorithms that go with a type of host key."""
+    """Return the signature algorithms that go with a type of host key."""
     return ("rsa-sha2-512", "rsa-sha2-256") if kind == "ssh-rsa" else (kind,)
 
 

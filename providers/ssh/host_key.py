@@ -118,7 +118,7 @@ def _target(props: dict[str, Any], host_key: str | None = None) -> Target:
 
 
 def _read_identity(target: Target, patience_seconds: float) -> tuple[str, str, float]:
-    """Host key, boot id and uptime in seconds."""
+    """Return the host key, boot id and uptime in seconds."""
     with connect(target, deadline_seconds=patience_seconds) as session:
         return (presented_host_key(session), *_boot(session))
 

@@ -15,7 +15,7 @@ _CHUNK = 65536
 def local_end(
     server: Session, host: str, port: int, *, timeout_seconds: float, whole_seconds: float
 ) -> Iterator[socket.socket]:
-    """A connection to an address as seen from the server, open until the block ends.
+    """Yield a connection to an address as seen from the server, open until the block ends.
 
     timeout_seconds: for each read. whole_seconds: for the whole block, after which the connection is cut,
         because a response that trickles in never hits the read timeout.

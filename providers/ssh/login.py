@@ -34,7 +34,7 @@ class Login:
 
     @classmethod
     def from_output(cls, told: Mapping[str, Any]) -> "Login":
-        """The inverse of `as_output`."""
+        """Build a login from the result of `as_output`."""
         return cls(
             address=told["address"],
             port=int(told.get("port") or 22),
@@ -46,7 +46,7 @@ class Login:
         )
 
     def as_output(self) -> dict[str, Any]:
-        """The keys of an entry of the stack output `access.hosts`."""
+        """Return the keys of an entry of the stack output `access.hosts`."""
         return {
             "address": self.address,
             "port": self.port,
@@ -58,18 +58,18 @@ class Login:
         }
 
     def as_inputs(self) -> dict[str, Any]:
-        """The `ssh` input of a resource. It names no key that the stack file does not name."""
+        """Return the `ssh` input of a resource. It names no key that the stack file does not name."""
         login = {"host": self.address, "port": self.port, "user": self.user, "hostKey": self.host_key}
         key = {"privateKey": "", "keyFile": self.key_file or ""}
         tunnel = {"tunnel": list(self.tunnel_command(None))} if self.tunnel else {}
         return {**login, **key, **tunnel, **({"jump": self.jump.as_inputs()} if self.jump else {})}
 
     def key_path(self, root: Path) -> Path | None:
-        """The key file on this workstation; `root` is the project."""
+        """Return the key file on this workstation; `root` is the project."""
         return root / Path(self.key_file).expanduser() if self.key_file else None
 
     def target(self, root: Path) -> Target:
-        """For `connect`. Raises AccessDeniedError when the key file cannot be read."""
+        """Return the target for `connect`. Raises AccessDeniedError when the key file cannot be read."""
         path = self.key_path(root)
         text, agent_key = read_key(path) if path else ("", None)
         return Target(
@@ -84,7 +84,10 @@ class Login:
         )
 
     def tunnel_command(self, root: Path | None) -> tuple[str, ...]:
-        """A command that connects its stdin and stdout to sshd through the tunnel; empty without one."""
+        """Return a command that connects its stdin and stdout to sshd through the tunnel.
+
+        The result is empty without one.
+        """
         if not self.tunnel:
             return ()
         options = (*replace(self, tunnel=None).openssh_options(root), "-W", self.tunnel, *self.destination)
@@ -92,15 +95,19 @@ class Login:
 
     @property
     def shared_socket(self) -> str:
-        """The ControlPath. It depends on the jump host, since private addresses may repeat behind others."""
+        """Return the ControlPath.
+
+        It depends on the jump host, since private addresses may repeat behind others.
+        """
         return socket_path(
-            " ".join(f"{one.user}@{one.address}:{one.port}" for one in (self, self.jump) if one)
+            " ".join(f"{login.user}@{login.address}:{login.port}" for login in (self, self.jump) if login)
         )
 
     def openssh_options(
         self, root: Path | None, overrides: Callable[["Login"], list[str]] = lambda _: []
     ) -> list[str]:
-        """Options with which OpenSSH 8.5 or newer logs in like this, whatever the user's SSH config says.
+        """Return the options with which OpenSSH 8.5 or newer logs in like this, whatever the user's SSH
+        config says.
 
         User, address and port are not among them. Without `root` they hold no path of this workstation, and
         work in the project's directory. `overrides` gives each hop options that take precedence.
@@ -125,16 +132,16 @@ class Login:
             options["ProxyCommand"] = shlex.join(through).replace("%", "%%")
         keys = [identity_option(file, root) for file in ([self.key_file] if self.key_file else DEFAULT_KEYS)]
         given = [*overrides(self), *keys, *(f"{name}={value}" for name, value in options.items())]
-        return ["-F", "/dev/null", *(word for one in given for word in ("-o", one))]
+        return ["-F", "/dev/null", *(word for option in given for word in ("-o", option))]
 
     @property
     def destination(self) -> list[str]:
-        """The last arguments of `ssh` before the command."""
+        """Return the last arguments of `ssh` before the command."""
         return ["-p", str(self.port), "-l", self.user, self.address]
 
     @property
     def url(self) -> str:
-        """The URL for the Docker client."""
+        """Return the URL for the Docker client."""
         address = f"[{self.address}]" if ":" in self.address else self.address
         return f"ssh://{self.user}@{address}:{self.port}"
 

@@ -56,7 +56,8 @@ class Target:
 
     @classmethod
     def from_inputs(cls, m: Mapping[str, Any]) -> "Target":
-        """From the `ssh` input as it arrives in a provider (numbers are floats, absent keys are missing).
+        """Build a target from the `ssh` input as it arrives in a provider (numbers are floats, absent keys
+        are missing).
 
         Raises AccessDeniedError when its key file cannot be read. Providers run in the project's directory.
         """

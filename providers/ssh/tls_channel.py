@@ -44,7 +44,7 @@ class TlsChannel(io.RawIOBase):
 
     @property
     def shown(self) -> bytes:
-        """The peer's certificate, in DER."""
+        """Return the peer's certificate, in DER."""
         return self._tls.getpeercert(binary_form=True) or b""
 
     def _run(self, step: Callable[[], _T]) -> _T:

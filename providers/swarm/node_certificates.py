@@ -14,5 +14,5 @@ LENGTHEN = "docker swarm ca --rotate --quiet --cert-expiry 87600h"
 
 
 def are_short_lived(swarm_spec: Mapping[str, Any]) -> bool:
-    """Whether the swarm has Docker's default lifetime. Any other lifetime is an operator's choice."""
+    """Return whether the swarm has Docker's default lifetime. Any other lifetime is an operator's choice."""
     return bool((swarm_spec.get("CAConfig") or {}).get("NodeCertExpiry") == _DOCKER_DEFAULT_NANOSECONDS)

@@ -59,10 +59,10 @@ def test_it_retries_after_a_transient_error(clock: FakeClock) -> None:
     let_go: list[float] = []
 
     def poll() -> int | NotYet:
-        one = next(seen)
-        if isinstance(one, OSError):
-            raise one
-        return one
+        outcome = next(seen)
+        if isinstance(outcome, OSError):
+            raise outcome
+        return outcome
 
     found = Patience(60.0).until(
         poll, who="galera-2", gives_up=int, passing=(OSError,), let_go=lambda: let_go.append(clock.now)

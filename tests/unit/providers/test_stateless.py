@@ -24,9 +24,9 @@ def _every_provider() -> list[type[StatelessProvider]]:
     while bases:
         below = bases.pop().__subclasses__()
         bases += below
-        found += [one for one in below if one.__module__.startswith("providers.")]
+        found += [provider for provider in below if provider.__module__.startswith("providers.")]
     # Abstract bases declare no INPUTS, nor do the SoftLayer providers that have their own diff and tests.
-    return sorted((one for one in found if one.INPUTS), key=lambda one: one.__name__)
+    return sorted((provider for provider in found if provider.INPUTS), key=lambda provider: provider.__name__)
 
 
 EVERY_PROVIDER = _every_provider()
@@ -107,8 +107,8 @@ def test_nothing_differs_from_itself(value: Any) -> None:
 
 
 @given(VALUES, VALUES)
-def test_changed_is_symmetric(one: Any, other: Any) -> None:
-    assert changed(one, other) == changed(other, one)
+def test_changed_is_symmetric(first: Any, other: Any) -> None:
+    assert changed(first, other) == changed(other, first)
 
 
 @given(VALUES)

@@ -30,7 +30,7 @@ class Limited:
 
     @property
     def sockets(self) -> list[Path]:
-        return [one for one in (self.root / ".pulumi-home/tunnels").iterdir() if not one.is_dir()]
+        return [path for path in (self.root / ".pulumi-home/tunnels").iterdir() if not path.is_dir()]
 
     def forget_attempts(self) -> None:
         """As if the pause after an attempt were over."""
@@ -77,7 +77,7 @@ def test_every_client_uses_the_same_connection(limited: Limited, monkeypatch: py
         assert client.exec_command("echo command")[1].read() == b"command\n"
 
     assert len(limited.outer.transports) == 1
-    assert [(one.parent.stat().st_mode & 0o777, one.is_socket()) for one in limited.sockets] == [
+    assert [(socket.parent.stat().st_mode & 0o777, socket.is_socket()) for socket in limited.sockets] == [
         (0o700, True)
     ]
     assert str(root) not in str([login.as_inputs(), docker])
