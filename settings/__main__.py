@@ -42,7 +42,11 @@ def main(arguments: list[str]) -> int:
         print("\n".join(settings.images))
     else:
         systems = dict.fromkeys(server.os for server in settings.servers if server.os)
-        print("\n".join([f"image {one}" for one in settings.images] + [f"os {one}" for one in systems]))
+        print(
+            "\n".join(
+                [f"image {image}" for image in settings.images] + [f"os {system}" for system in systems]
+            )
+        )
     return 0
 
 

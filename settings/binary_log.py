@@ -22,14 +22,14 @@ _REDO_MB, _SMALL_POOL_MB = 1024, 128
 
 
 def option_names(user_text: str) -> set[str]:
-    """The options that `database.myCnf` sets."""
-    return {my_cnf.plain_name(one) for one in my_cnf.read(user_text)[0]}
+    """Return the options that `database.myCnf` sets."""
+    return {my_cnf.plain_name(option) for option in my_cnf.read(user_text)[0]}
 
 
 def cluster_domain(text: str) -> int | None:
-    """The `wsrep_gtid_domain_id` of an option file; None unless it is a plain number."""
+    """Return the `wsrep_gtid_domain_id` of an option file; None unless it is a plain number."""
     options = my_cnf.read(text)[0]
-    values = [one.value or "" for one in options if my_cnf.plain_name(one) == "wsrep_gtid_domain_id"]
+    values = [option.value or "" for option in options if my_cnf.plain_name(option) == "wsrep_gtid_domain_id"]
     found = re.fullmatch(r"""["']?([0-9]+)["']?\s*(#.*)?""", values[-1]) if values else None
     return int(found[1]) if found else None
 
@@ -37,7 +37,7 @@ def cluster_domain(text: str) -> int | None:
 def server_options(
     user_text: str, buffer_pool_mb: int = 0, *, server_id: int | None = None, is_replica: bool = False
 ) -> str:
-    """The options to append to the members' option file, after the user's text."""
+    """Return the options to append to the members' option file, after the user's text."""
     given, number = option_names(user_text), server_id or 1
     if "binlog_expire_logs_seconds" in given:
         given.add("expire_logs_days")
@@ -59,15 +59,17 @@ def server_options(
 
 
 def server_id(resources: Sequence[Mapping[str, Any]], *, is_replica: bool) -> int | None:
-    """The stack's own server id and GTID domain, by the resources of its state; None where both are 1.
+    """Return the stack's own server id and GTID domain, by the resources of its state; None where both are 1.
 
     A stack that starts its binary log as a replica gets one for life. It is random, since it has to differ
     from the source's and from that of any earlier stack of the same name that the source's log remembers.
     """
-    services = [one for one in resources if one["type"] == _SERVICE and not one.get("delete")]
+    services = [
+        resource for resource in resources if resource["type"] == _SERVICE and not resource.get("delete")
+    ]
     for service in services:
         container = ((service.get("outputs") or {}).get("taskSpec") or {}).get("containerSpec") or {}
         if recorded := (container.get("env") or {}).get(SERVER_ID_VARIABLE):
             return int(recorded)
-    has_log = any(str(one["urn"]).endswith(("::backup-1", "::replication-1")) for one in services)
+    has_log = any(str(service["urn"]).endswith(("::backup-1", "::replication-1")) for service in services)
     return 1_000_000 + 2 * secrets.randbelow(4_000_000) if is_replica and not has_log else None

@@ -108,7 +108,7 @@ class Flavor:
 
     @property
     def most_disks(self) -> int:
-        """How many disks a guest of this flavor may have."""
+        """Return how many disks a guest of this flavor may have."""
         return 2 if self.family == "U1" else 5
 
 

@@ -16,7 +16,7 @@ RECORD = "galera-swarm:stack:Settings"
 
 
 def leaves(value: Any, path: Path = ()) -> Iterator[tuple[str, Any]]:
-    """Each key of a dumped configuration, with its value. A list of plain values is one value."""
+    """Yield each key of a dumped configuration, with its value. A list of plain values is one value."""
     if isinstance(value, Mapping):
         for name, item in value.items():
             yield from leaves(item, (*path, name))
@@ -28,12 +28,15 @@ def leaves(value: Any, path: Path = ()) -> Iterator[tuple[str, Any]]:
 
 
 def record(dumped: Mapping[str, Any], encrypted: Collection[str]) -> str:
-    """JSON that maps each key to its digest and to how it is shown. Credentials differ between users."""
+    """Return JSON that maps each key to its digest and to how it is shown.
+
+    Credentials differ between users.
+    """
     found = {}
     for key, value in leaves(dumped):
         is_secret = isinstance(value, SecretStr)
         text = json.dumps(value.get_secret_value() if is_secret else value, default=str, ensure_ascii=False)
-        is_hidden = is_secret or any(covers(one, key) or covers(key, one) for one in encrypted)
+        is_hidden = is_secret or any(covers(path, key) or covers(key, path) for path in encrypted)
         if key not in ("cloud.username", "cloud.apiKey"):
             found[key] = [
                 hashlib.sha256(text.encode()).hexdigest()[:16],
@@ -43,12 +46,14 @@ def record(dumped: Mapping[str, Any], encrypted: Collection[str]) -> str:
 
 
 def recorded(resources: Sequence[Mapping[str, Any]]) -> str:
-    """The record of the last complete deployment; empty without one."""
-    return next((one["outputs"].get("given", "") for one in resources if one["type"] == RECORD), "")
+    """Return the record of the last complete deployment; empty without one."""
+    return next(
+        (resource["outputs"].get("given", "") for resource in resources if resource["type"] == RECORD), ""
+    )
 
 
 def differences(before: str, after: str) -> list[str]:
-    """A line for each key that differs between two records."""
+    """Return a line for each key that differs between two records."""
     if not before:
         return []
     old, new, unset = json.loads(before), json.loads(after), ["", "(not set)"]
@@ -57,9 +62,13 @@ def differences(before: str, after: str) -> list[str]:
 
 
 def _change(was: str, now: str) -> str:
-    """Of long values, such as `database.myCnf`, the part in which they begin to differ."""
+    """Describe a change. For long values, such as `database.myCnf`, show the part in which they begin to
+    differ.
+    """
     if now == "[secret]" and was != "(not set)":
         was = now
     start = max(0, len(os.path.commonprefix([was, now])) - 40)  # noqa: RUF071 - texts, not paths
     end = start + 120
-    return " → ".join("…" * (start > 0) + one[start:end] + "…" * (len(one) > end) for one in (was, now))
+    return " → ".join(
+        "…" * (start > 0) + version[start:end] + "…" * (len(version) > end) for version in (was, now)
+    )

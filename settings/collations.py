@@ -63,7 +63,7 @@ _OF_MYSQL_8_ALONE: Final = ("bg_", "bs_", "gl_", "mn_cyrl_", "nb_", "nn_", "ru_"
 
 
 def of_mariadb(charset: str, version: Version = NEWEST) -> frozenset[str]:
-    """The collations that this release of MariaDB has for a character set."""
+    """Return the collations that this release of MariaDB has for a character set."""
     if charset == "binary":
         return frozenset({"binary"})
     default = DEFAULT_COLLATIONS[charset].removeprefix(f"{charset}_")
@@ -74,7 +74,7 @@ def of_mariadb(charset: str, version: Version = NEWEST) -> frozenset[str]:
         if version >= UNICODE_14:
             found |= {
                 f"uca1400_{language}{pad}{accents}_{case}"
-                for language in ("", *(f"{one}_" for one in _LANGUAGES))
+                for language in ("", *(f"{language}_" for language in _LANGUAGES))
                 for pad in ("", "nopad_")
                 for accents in ("ai", "as")
                 for case in ("ci", "cs")
@@ -86,7 +86,7 @@ def of_mariadb(charset: str, version: Version = NEWEST) -> frozenset[str]:
 
 
 def of_mysql(charset: str, _version: Version = NEWEST) -> frozenset[str]:
-    """The collations that MySQL 8 has for a character set, and Percona XtraDB Cluster with it."""
+    """Return the collations that MySQL 8 has for a character set, and Percona XtraDB Cluster with it."""
     if charset == "binary":
         return frozenset({"binary"})
     if charset == "gb18030":
@@ -101,7 +101,7 @@ def of_mysql(charset: str, _version: Version = NEWEST) -> frozenset[str]:
 
 
 def counterpart(collation: str, version: Version) -> str | None:
-    """The equivalent of a MySQL 8 collation in this release of MariaDB; None for any other name."""
+    """Return the equivalent of a MySQL 8 collation in this release of MariaDB; None for any other name."""
     language, unicode_9, kind = collation.removeprefix("utf8mb4_").rpartition("0900_")
     if not unicode_9 or collation not in of_mysql("utf8mb4"):
         return None

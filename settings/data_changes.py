@@ -31,7 +31,7 @@ class Loss:
 
 
 def losses(settings: Settings) -> Iterator[Loss]:
-    """What deploying these settings would cost."""
+    """Yield what deploying these settings would cost."""
     state, after = State(settings.deployed), wanted(settings)
     running = state.running
     for section, before in (state.switched_off | running).items():
@@ -55,7 +55,7 @@ def losses(settings: Settings) -> Iterator[Loss]:
 
 
 def _reverts_unused_files(settings: Settings, state: State) -> bool:
-    """Whether Aerospike returns to its last complete deployment, from files that no node has received.
+    """Return whether Aerospike returns to its last complete deployment, from files that no node has received.
 
     A killed run may have updated a node without recording it, so the change is still announced.
     """
@@ -69,7 +69,7 @@ def _reverts_unused_files(settings: Settings, state: State) -> bool:
 
 
 def switched_off(settings: Settings) -> dict[str, Facts]:
-    """The facts of the data that disabled services have left behind. Consul leaves none."""
+    """Return the facts of the data that disabled services have left behind. Consul leaves none."""
     state, enabled = State(settings.deployed), wanted(settings)
     known = state.switched_off | state.running
     return {name: facts for name, facts in known.items() if facts and name not in (*enabled, "consul")}
@@ -91,7 +91,7 @@ def _database(before: Facts, after: Facts) -> Iterator[Loss]:
 def _consul(before: Facts, after: Facts) -> Iterator[Loss]:
     """Compares with the oldest agent, so that an unfinished upgrade can be completed or reverted."""
     (image,) = after["images"]
-    known = [(at, one) for one in before["images"] if (at := _consul_series(one)) is not None]
+    known = [(at, image) for image in before["images"] if (at := _consul_series(image)) is not None]
     if not known or (target := _consul_series(image)) is None:
         if before["images"] and image not in before["images"]:
             yield Loss(
@@ -117,7 +117,10 @@ _CONSUL_2 = 23
 
 
 def _consul_series(image: str) -> int | None:
-    """The position of the tag's release series among Consul's; None if the tag names no known series."""
+    """Return the position of the tag's release series among Consul's.
+
+    The result is None if the tag names no known series.
+    """
     found = release_series.runs(image)
     if found is None:
         return None
@@ -158,7 +161,7 @@ def _namespace(name: str, old: Facts, new: Facts) -> Iterator[Loss]:
 def _wordpress(before: Facts, after: Facts) -> Iterator[Loss]:
     if before["database"] not in (None, after["database"]):
         yield Loss(f"wordpress.database {after['database']} leaves the site behind in {before['database']}")
-    old, new = (f"{one.get('kind')} {one.get('place')}" for one in (before, after))
+    old, new = (f"{storage.get('kind')} {storage.get('place')}" for storage in (before, after))
     if "kind" in before and old != new:
         yield Loss(
             f"wordpress.uploads on {new} instead of {old} leaves the uploaded files behind",

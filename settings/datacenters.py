@@ -14,12 +14,15 @@ _SEGMENTS: Final = 236
 
 
 def of_members(config: StackConfig) -> list[str]:
-    """The datacenters with members, in the order of the servers. Servers without one count as one more."""
+    """Return the datacenters with members, in the order of the servers.
+
+    Servers without one count as one more.
+    """
     return list(dict.fromkeys(carrier.server.datacenter for carrier in carriers(config)))
 
 
 def segments(config: StackConfig) -> dict[str, int]:
-    """The segment of each datacenter that has a server; empty if the cluster does not use segments.
+    """Return the segment of each datacenter that has a server; empty if the cluster does not use segments.
 
     It follows from the name, so other datacenters can come and go. If two names collide, the one of the later
     server takes the next free number. 0 is left to members that have no segment yet.
@@ -36,9 +39,9 @@ def segments(config: StackConfig) -> dict[str, int]:
 
 
 def runs_unaware(resources: Sequence[Mapping[str, Any]]) -> bool:
-    """Whether a state's resources have members, and none of them has a segment."""
+    """Return whether a state's resources have members, and none of them has a segment."""
     environments = member_environments(resources)
-    return bool(environments) and not any(SEGMENT in one for one in environments)
+    return bool(environments) and not any(SEGMENT in environment for environment in environments)
 
 
 def kept(config: StackConfig, *, unaware: bool) -> StackConfig:

@@ -35,11 +35,18 @@ NEW: Final = MemberTls(clients="optional", members="required")
 
 
 def of_members(resources: Sequence[Mapping[str, Any]]) -> MemberTls | None:
-    """The members' deployed modes, from a state's resources (see `running.images`); None without members."""
-    living = [(str(one["type"]), one.get("outputs") or {}) for one in resources if not one.get("delete")]
+    """Return the members' deployed modes, from a state's resources (see `running.images`).
+
+    The result is None without members.
+    """
+    living = [
+        (str(resource["type"]), resource.get("outputs") or {})
+        for resource in resources
+        if not resource.get("delete")
+    ]
     if environments := member_environments(resources):
         clients, members = (
-            _agreed([one.get(f"GALERA_TLS_{whose}") or "none" for one in environments])
+            _agreed([environment.get(f"GALERA_TLS_{whose}") or "none" for environment in environments])
             for whose in ("CLIENTS", "MEMBERS")
         )
         is_demanded = any(kind == _DEMAND for kind, _ in living)
@@ -52,9 +59,11 @@ def of_members(resources: Sequence[Mapping[str, Any]]) -> MemberTls | None:
 
 
 def member_environments(resources: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-    """The environment of each service that runs members, from a state's resources."""
-    services = [one for one in resources if one["type"] == _SERVICE and not one.get("delete")]
-    return [found for one in services for found in _of_member(one.get("outputs") or {})]
+    """Return the environment of each service that runs members, from a state's resources."""
+    services = [
+        resource for resource in resources if resource["type"] == _SERVICE and not resource.get("delete")
+    ]
+    return [found for service in services for found in _of_member(service.get("outputs") or {})]
 
 
 def _of_member(service: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
@@ -65,12 +74,15 @@ def _of_member(service: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
 
 
 def _agreed(modes: Sequence[str]) -> str:
-    """The mode that all members have. An interrupted change leaves two, and `optional` works with both."""
+    """Return the mode that all members have.
+
+    An interrupted change leaves two, and `optional` works with both.
+    """
     return modes[0] if len({*modes}) == 1 else "optional"
 
 
 def settled(config: StackConfig, runs: MemberTls | None) -> tuple[StackConfig, str]:
-    """The configuration with both TLS modes filled in, and a note if a new stack would encrypt more.
+    """Return the configuration with both TLS modes filled in, and a note if a new stack would encrypt more.
 
     runs: the members' deployed modes; None for a new stack.
     """
@@ -91,8 +103,10 @@ def _is_set(tls: DatabaseTls, field: str) -> bool:
 
 
 def _supports_default(config: StackConfig) -> bool:
-    """Whether a new stack gets TLS. Not if the user's own TLS options, written before ours, could
-    conflict."""
+    """Return whether a new stack gets TLS.
+
+    Not if the user's own TLS options, written before ours, could conflict.
+    """
     database = config.database
     if database.flavor != "mariadb":
         return False
@@ -108,7 +122,7 @@ _UNENCRYPTED: Final = {
 
 
 def _advice(written: DatabaseTls, chosen: DatabaseTls, new: MemberTls) -> str:
-    """How to get the TLS of a new stack, as a clause for `running.told`."""
+    """Return how to get the TLS of a new stack, as a clause for `running.told`."""
     left = [("SQL", "database.tls.clients: optional")] if chosen.clients == "none" else []
     if new == MemberTls() or (left and _is_set(written, "clients")):
         return ""

@@ -187,7 +187,10 @@ _DELETES = (
         "Switching a service off leaves its data unused until it is switched on again. Consul's keys and"
         " Aerospike's in-memory records are deleted. Switching Consul or backups restarts the members;"
         " switching monitoring restarts load balancers and agents.",
-        *(f"{one}: enabled" for one in ("etcd", "consul", "aerospike", "wordpress", "backup", "monitoring")),
+        *(
+            f"{section}: enabled"
+            for section in ("etcd", "consul", "aerospike", "wordpress", "backup", "monitoring")
+        ),
         "monitoring.grafana: enabled",
     ),
     _rule(
@@ -229,7 +232,7 @@ _REFUSED = (
     _rule(
         Effect.REFUSED,
         "Only for a version that upstream cannot reach in one step. Otherwise a rolling restart.",
-        *(f"{one}: image" for one in ("database", "etcd", "consul")),
+        *(f"{section}: image" for section in ("database", "etcd", "consul")),
     ),
     _rule(
         Effect.REFUSED,
@@ -265,5 +268,5 @@ _BY_KEY = {key: rule.effect for rule in RULES for key in rule.keys}
 
 
 def effect_of(key: str) -> Effect | None:
-    """The effect of a key such as `database.users[].host`. An override has that of its common key."""
+    """Return the effect of a key such as `database.users[].host`. An override has that of its common key."""
     return _BY_KEY.get(key.replace("overrides.<name>.", ""))

@@ -33,7 +33,10 @@ class KeyTwiceError(yaml.YAMLError):  # type: ignore[misc]
 
 
 def number(text: str) -> int | float | None:
-    """The number that a plain scalar stands for, as the engine passes it on; None if it is not a number."""
+    """Return the number that a plain scalar stands for, as the engine passes it on.
+
+    The result is None if it is not a number.
+    """
     if not re.match(r"[-+]?\.?[0-9]", text):
         return None
     plain = text if text.startswith(".") else text.replace("_", "")
@@ -70,7 +73,7 @@ class Loader(yaml.SafeLoader):  # type: ignore[misc]
             super().scan_to_next_token()
 
     def resolve(self, kind: type[yaml.Node], value: str | None, implicit: Any) -> str:
-        """The tag of an untagged node."""
+        """Return the tag of an untagged node."""
         if kind is yaml.ScalarNode and implicit[0] and value is not None:
             if value in _WORDS:
                 return _TAG + _WORDS[value]

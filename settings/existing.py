@@ -18,15 +18,17 @@ Records = Mapping[str, Mapping[str, Any]]
 
 
 def records(resources: Sequence[Mapping[str, Any]]) -> Records:
-    """The records of existing servers in a state's resources."""
+    """Return the records of existing servers in a state's resources."""
     found = [
-        one.get("outputs") or {} for one in resources if one["type"] == _EXISTING and not one.get("delete")
+        resource.get("outputs") or {}
+        for resource in resources
+        if resource["type"] == _EXISTING and not resource.get("delete")
     ]
     return {outputs["name"]: outputs["record"] for outputs in found if "record" in outputs}
 
 
 def entry_of(name: str, record: Mapping[str, Any]) -> dict[str, Any]:
-    """A recorded server as an entry of `servers.existing`."""
+    """Return a recorded server as an entry of `servers.existing`."""
     login = record["login"]
     entry = {
         "name": name,
@@ -44,28 +46,32 @@ def entry_of(name: str, record: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def recorded_numbers(recorded: Records) -> dict[str, int]:
-    """Each server's number by name, in order. Merges all records, since they differ after an interrupted
-    run."""
-    found = {name: at for one in recorded.values() for at, name in enumerate(one["order"], 1) if name}
+    """Return each server's number by name, in order.
+
+    Merges all records, since they differ after an interrupted run.
+    """
+    found = {name: at for record in recorded.values() for at, name in enumerate(record["order"], 1) if name}
     return dict(sorted(found.items(), key=lambda item: item[1]))
 
 
 def order_of(config: StackConfig) -> list[str]:
-    """The `order` of a record: each name at its number, and an empty name where a server was removed."""
+    """Return the `order` of a record: each name at its number, and an empty name for a removed server."""
     names = {server.number: server.name for server in config.servers.expanded}
     return [names.get(number, "") for number in range(1, max(names) + 1)]
 
 
 def in_order(config: StackConfig, recorded: Records) -> StackConfig:
-    """The configuration with known servers in their positions, new ones behind them by name, and `count`."""
+    """Return the configuration with known servers in their positions, new ones behind them by name, and
+    `count`.
+    """
     if config.servers.existing is None:
         return config
     numbers = recorded_numbers(recorded)
-    for name in sorted((one.name for one in config.servers.existing), key=_naturally):
+    for name in sorted((server.name for server in config.servers.existing), key=_naturally):
         numbers.setdefault(name, max(numbers.values(), default=0) + 1)
     return config.model_copy(update={"servers": config.servers.numbered(numbers)})
 
 
 def _naturally(name: str) -> str:
-    """A sort key by which db-9 comes before db-10."""
+    """Return a sort key by which db-9 comes before db-10."""
     return re.sub(r"\d+", lambda digits: digits[0].zfill(64), name)

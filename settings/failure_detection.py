@@ -11,9 +11,9 @@ SILENCE_VARIABLE: Final = "GALERA_EXTRA_SILENCE_SECONDS"
 
 
 def runs_fast(resources: Sequence[Mapping[str, Any]]) -> bool:
-    """Whether a state's resources have members, and none of them is tolerant."""
+    """Return whether a state's resources have members, and none of them is tolerant."""
     environments = member_environments(resources)
-    return bool(environments) and not any(SILENCE_VARIABLE in one for one in environments)
+    return bool(environments) and not any(SILENCE_VARIABLE in environment for environment in environments)
 
 
 def kept(config: StackConfig, *, fast: bool) -> StackConfig:

@@ -71,32 +71,32 @@ _OBJECT = re.compile(rf"\*\.\*|{_PATTERN}\.(\*|{_NAME})")
 
 
 def is_database_name(name: str) -> bool:
-    """Whether this is a database name that needs no escaping."""
+    """Return whether this is a database name that needs no escaping."""
     return _DATABASE_NAME.fullmatch(name) is not None
 
 
 def is_user_name(name: str) -> bool:
-    """Whether this is a valid user name."""
+    """Return whether this is a valid user name."""
     return _USER_NAME.fullmatch(name) is not None
 
 
 def is_host(host: str) -> bool:
-    """Whether this can be the host part of an account."""
+    """Return whether this can be the host part of an account."""
     return _HOST.fullmatch(host) is not None
 
 
 def is_object(on: str) -> bool:
-    """Whether privileges can be granted on this: `*.*`, `shop.*` or `shop.orders`."""
+    """Return whether privileges can be granted on this: `*.*`, `shop.*` or `shop.orders`."""
     return _OBJECT.fullmatch(on) is not None
 
 
 def normal(privilege: str) -> str:
-    """A privilege in SQL's spelling: upper case, single blanks."""
+    """Return a privilege in SQL's spelling: upper case, single blanks."""
     return " ".join(privilege.upper().split())
 
 
 def misplaced(privilege: str, on: str) -> str | None:
-    """Why a privilege cannot be granted on an object; None when it can."""
+    """Return why a privilege cannot be granted on an object; None when it can."""
     if privilege in _GLOBAL | OF_MYSQL and on != "*.*":
         return "is a privilege of the whole server: grant it on *.*"
     if privilege in _DATABASE and not on.endswith(".*"):

@@ -29,7 +29,7 @@ _MAY_BE_PENDING = ("host", "privateIp", "hostKey")
 def load(
     stack: str, *, root: Path, extra_checks: Sequence[Check] = (), existing: Sequence[Mapping[str, Any]] = ()
 ) -> Settings:
-    """The validated configuration of the stack that Pulumi is running. See `parse` for `extra_checks`.
+    """Return the validated configuration of the stack that Pulumi is running. See `parse` for `extra_checks`.
 
     `existing` takes the place of `servers.existing`, with the same keys. `host`, `privateIp` and `hostKey`
     may be outputs of other resources.
@@ -101,7 +101,7 @@ def _add_existing(raw: dict[str, Any], servers: Sequence[Mapping[str, Any]]) -> 
 
 
 def _read_all() -> dict[str, Any]:
-    """Every key of the namespace, decrypted: structured values reach the program as JSON text."""
+    """Return every key of the namespace, decrypted: structured values reach the program as JSON text."""
     bag = pulumi.Config(NAMESPACE)
     raw: dict[str, Any] = {}
     for full_key in sorted({*CONFIG.get(), *get_config_env()}):
@@ -113,7 +113,7 @@ def _read_all() -> dict[str, Any]:
 
 
 def _secret_keys(raw: dict[str, Any], stack: str, root: Path) -> set[str]:
-    """The keys that are encrypted in the stack file.
+    """Return the keys that are encrypted in the stack file.
 
     The engine reports only which sections contain a secret, so the keys are read from the file. A section
     that the file does not account for (configuration from elsewhere) counts as encrypted entirely.

@@ -29,12 +29,12 @@ _AUDIT_DEFAULTS = {
 
 
 def owned(database: Database) -> dict[str, str]:
-    """The options that would undo these keys, each with the reason to refuse it."""
+    """Return the options that would undo these keys, each with the reason to refuse it."""
     return (_SLOW_OWNS if database.slow_log else {}) | (_AUDIT_OWNS if database.audit_log else {})
 
 
 def server_options(database: Database) -> str:
-    """What follows the user's text in the members' option file; empty without these logs."""
+    """Return what follows the user's text in the members' option file; empty without these logs."""
     given, options = option_names(database.my_cnf), dict[str, str]()
     if database.slow_log:
         options["slow_query_log"] = "ON"

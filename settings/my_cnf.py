@@ -208,16 +208,16 @@ def read(text: str) -> tuple[list[Option], list[Fault]]:
 
 
 def plain_name(option: Option) -> str:
-    """The option's name in its canonical spelling."""
+    """Return the option's name in its canonical spelling."""
     return option.name.lower().replace("-", "_").removeprefix("loose_")
 
 
 def longest_idle_seconds(text: str) -> int:
-    """The largest `wait_timeout` or `interactive_timeout` of an option file; 0 without any."""
+    """Return the largest `wait_timeout` or `interactive_timeout` of an option file; 0 without any."""
     names = ("wait_timeout", "interactive_timeout")
-    values = [one.value or "" for one in read(text)[0] if plain_name(one) in names]
+    values = [option.value or "" for option in read(text)[0] if plain_name(option) in names]
     found = [re.match(r"""['"]?([0-9]{1,20})([kmg]?)""", value.lower()) for value in values]
-    return max((int(one[1]) * 1024 ** " kmg".index(one[2] or " ") for one in found if one), default=0)
+    return max((int(match[1]) * 1024 ** " kmg".index(match[2] or " ") for match in found if match), default=0)
 
 
 def _option_fault(option: Option) -> str | None:
@@ -275,7 +275,7 @@ def _open_quote(value: str) -> bool:
 def owned(
     name: str, *, user_wsrep: Set[str] = USER_WSREP, more: Mapping[str, str] = MappingProxyType({})
 ) -> str | None:
-    """Why users may not set an option, in any spelling; None if they may.
+    """Return why users may not set an option, in any spelling; None if they may.
 
     The reason names the configuration key to use instead, if there is one. user_wsrep, more: the allowed and
     the additionally refused options of the flavor (settings/flavors.py).
@@ -295,7 +295,7 @@ def owned(
 
 
 def is_about_tls(option: Option) -> bool:
-    """Whether an option, in any spelling, configures TLS for the server or for SST.
+    """Return whether an option, in any spelling, configures TLS for the server or for SST.
 
     Options in `OWNED_WITH_TLS` count even in a group for clients.
     """
@@ -310,7 +310,7 @@ def is_about_tls(option: Option) -> bool:
 
 
 def _spellings(name: str) -> Iterator[str]:
-    """The normalised name, followed by its forms without each prefix that MariaDB strips."""
+    """Yield the normalised name, followed by its forms without each prefix that MariaDB strips."""
     rest = name.lower().replace("-", "_").lstrip("_")
     yield rest
     while True:
@@ -325,7 +325,7 @@ def _spellings(name: str) -> Iterator[str]:
 def faults(
     text: str, *, user_wsrep: Set[str] = USER_WSREP, more: Mapping[str, str] = MappingProxyType({})
 ) -> list[Fault]:
-    """All reasons to refuse an option file, in line order. See `owned` for the keywords."""
+    """Return all reasons to refuse an option file, in line order. See `owned` for the keywords."""
     options, found = read(text)
     for option in options:
         if plain_name(option) == "wsrep_provider_options":

@@ -111,7 +111,9 @@ def _position(order: list[str], key: str) -> int:
 
 
 def _plain_values(raw: Mapping[str, Any]) -> tuple[dict[str, Any], list[str]]:
-    """A copy of the configuration without null and encrypted values, and the keys of the encrypted ones."""
+    """Return a copy of the configuration without null and encrypted values, and the keys of the encrypted
+    ones.
+    """
     given: dict[str, Any] = {}
     encrypted: list[str] = []
     for section, value in raw.items():

@@ -23,6 +23,6 @@ def as_written(text: str) -> str:
 
 
 def runnable(text: str) -> str:
-    """Like `as_written`, and also convert CRLF in a script, whose shebang line would otherwise fail."""
+    """Act like `as_written`, and also convert CRLF in a script, whose shebang line would otherwise fail."""
     text = as_written(text)
     return text.replace("\r\n", "\n") if text.startswith("#!") else text

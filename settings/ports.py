@@ -22,7 +22,7 @@ class OpenPort:
 
 
 def ports_of(config: StackConfig, server: str) -> list[OpenPort]:
-    """The ports of the swarm, of the server's members, and of the services that may run on it."""
+    """Return the ports of the swarm, of the server's members, and of the services that may run on it."""
     found = [
         OpenPort(number=2377, for_clients=False),
         OpenPort(number=7946, for_clients=False),

@@ -48,8 +48,9 @@ def _cut(text: str) -> str:
 
 
 def join(path: Sequence[str | int]) -> str:
-    """`("database", "users", 0, "host")` as `database.users[0].host`, the form `pulumi config set --path`
-    takes."""
+    """Format `("database", "users", 0, "host")` as `database.users[0].host`, the form `pulumi config set
+    --path` takes.
+    """
     key = ""
     for step in path:
         if isinstance(step, int):
@@ -62,12 +63,12 @@ def join(path: Sequence[str | int]) -> str:
 
 
 def covers(ancestor: str, key: str) -> bool:
-    """True when `key` is `ancestor` itself or lies below it."""
+    """Return True when `key` is `ancestor` itself or lies below it."""
     return key == ancestor or (key.startswith(ancestor) and key[len(ancestor)] in ".[")
 
 
 def report(stack: str, problems: Iterable[Problem]) -> str:
-    """The one message that names every problem."""
+    """Return the one message that names every problem."""
     lines = [f"  - {problem}" for problem in problems]
     noun = "problem" if len(lines) == 1 else "problems"
     head = f"The configuration of stack {stack} has {len(lines)} {noun}; nothing has been touched."

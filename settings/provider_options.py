@@ -37,7 +37,7 @@ _VALUE = re.compile(r"""(?:"([^"]*)"|'([^']*)'|([^"'#]*))\s*(?:#.*)?""")
 
 
 def _lines(text: str) -> list[my_cnf.Option]:
-    return [one for one in my_cnf.read(text)[0] if my_cnf.plain_name(one) == NAME]
+    return [option for option in my_cnf.read(text)[0] if my_cnf.plain_name(option) == NAME]
 
 
 def _pairs(option: my_cnf.Option) -> dict[str, str]:
@@ -48,12 +48,12 @@ def _pairs(option: my_cnf.Option) -> dict[str, str]:
 
 
 def chosen(text: str) -> dict[str, str]:
-    """The provider options of an option file that has no faults."""
+    """Return the provider options of an option file that has no faults."""
     return {key: value for option in _lines(text) for key, value in _pairs(option).items()}
 
 
 def faults(text: str) -> Iterator[my_cnf.Fault]:
-    """Why the provider options of an option file are refused."""
+    """Yield why the provider options of an option file are refused."""
     for index, option in enumerate(_lines(text)):
         if index or option.group.lower() not in my_cnf.SERVER_GROUPS:
             yield my_cnf.Fault(line=option.line, text=f"sets {NAME}, which must be a single line in [mysqld]")

@@ -34,7 +34,7 @@ class Receiver:
 
 
 def receivers(alerts: Alerts) -> list[Receiver]:
-    """Every receiver but mail."""
+    """Return every receiver but mail."""
     given: tuple[tuple[str, Kind | None, SecretStr | None], ...] = (
         ("webhook", None, alerts.webhook),
         ("slack", "slack", alerts.slack),
@@ -52,13 +52,13 @@ def receivers(alerts: Alerts) -> list[Receiver]:
 
 
 def chat_of(url: str) -> Kind | None:
-    """The chat whose incoming webhook this is, if it is one."""
+    """Return the chat whose incoming webhook this is, if it is one."""
     address = host_and_path(url)
     return next((kind for kind, pattern in _CHATS if re.fullmatch(pattern, address)), None)
 
 
 def host_and_path(url: str) -> str:
-    """Without scheme, login, port and query; empty if it is no URL."""
+    """Return the URL without scheme, login, port and query; empty if it is no URL."""
     try:
         parts = urlsplit(url)
     except ValueError:
@@ -67,7 +67,10 @@ def host_and_path(url: str) -> str:
 
 
 def _pagerduty(given: str) -> Receiver:
-    """From the integration key, or the integration URL, which also names the region. Else without a key."""
+    """Build the receiver from the integration key, or the integration URL, which also names the region.
+
+    Else without a key.
+    """
     found = re.fullmatch(rf"(?:(https?://[^/\s]+)/integration/)?({_ROUTING_KEY})(?(1)/enqueue)", given)
     server, key = found.groups() if found else (None, "")
     return Receiver(

@@ -20,7 +20,10 @@ _TYPES = (
 
 
 def markdown() -> str:
-    """One table for each section: key, kind, default, effect of a change, meaning. Then the effects."""
+    """Return one table for each section: key, kind, default, effect of a change, meaning.
+
+    Then the effects.
+    """
     lines: list[str] = []
     for key in schema.all_keys():
         if len(key.path) == 1:

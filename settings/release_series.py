@@ -169,7 +169,10 @@ PRODUCTS: Final[Mapping[str, Product]] = {
 
 
 def runs(reference: str) -> tuple[Product, str] | None:
-    """The product of an image and the release in its tag ("10.11", "10.11.14"); None if either is unknown."""
+    """Return the product of an image and the release in its tag ("10.11", "10.11.14").
+
+    The result is None if either is unknown.
+    """
     repository, _, tag = reference.partition("@")[0].rsplit("/", 1)[-1].partition(":")
     tagged = re.match(r"v?(\d+\.\d+(?:\.\d+)?)(?!\d)", tag)
     product = PRODUCTS.get(repository)
@@ -192,7 +195,7 @@ def concerns(product: Product, release: str, today: date, *, is_new: bool = Fals
             if today > series.end
             else f"reaches end-of-life on {series.end}"
         )
-        way = [product.image.format(one) for one in _way(product, series, today)]
+        way = [product.image.format(step) for step in _way(product, series, today)]
         write = way[-1] if is_new else ", then ".join(way)
         yield f"{product.title} {name} {when} ({product.source}): use {write}"
     if len(numbers) > 2 and numbers < series.fixed:
@@ -202,13 +205,13 @@ def concerns(product: Product, release: str, today: date, *, is_new: bool = Fals
 
 
 def is_later(image: str, other: str) -> bool:
-    """Whether the tag of one image names a later release than that of the other, where both name one."""
-    one, two = (re.search(r":v?(\d+(?:\.\d+)+)", reference) for reference in (image, other))
-    return one is not None and two is not None and _numbers(one[1]) > _numbers(two[1])
+    """Return whether one image's tag names a later release than the other's, where both name one."""
+    first, two = (re.search(r":v?(\d+(?:\.\d+)+)", reference) for reference in (image, other))
+    return first is not None and two is not None and _numbers(first[1]) > _numbers(two[1])
 
 
 def way(image: str, newest: str) -> list[str]:
-    """The images to set, one after the other, to upgrade from `image` to `newest`."""
+    """Return the images to set, one after the other, to upgrade from `image` to `newest`."""
     begin, end = runs(image), runs(newest)
     if begin is None or end is None or begin[0] is not end[0]:
         return [newest]
@@ -227,7 +230,7 @@ def _series_of(product: Product, release: str) -> Series:
 
 
 def _way(product: Product, series: Series, today: date) -> Iterator[str]:
-    """The series to upgrade through, up to the first that is still maintained."""
+    """Yield the series to upgrade through, up to the first that is still maintained."""
     while series.then:
         yield series.then
         series = _series_of(product, series.then)

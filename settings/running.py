@@ -34,29 +34,35 @@ class Kept:
 
 
 def images(resources: Sequence[Mapping[str, Any]]) -> dict[str, str]:
-    """The deployed images by key, from a state's resources (each with `urn`, `type` and `outputs`).
+    """Return the deployed images by key, from a state's resources (each with `urn`, `type` and `outputs`).
 
     If an image was pinned but no service runs it, the change was refused. The former image then counts, by
     its digest, since its tag may have moved.
     """
     keys = {resource_name(key): key for key in newest_images(StackConfig())}
-    living = [(one, one.get("outputs") or {}) for one in resources if not one.get("delete")]
-    in_use = [image for one, outputs in living if (image := _of_service(one, outputs))]
+    living = [
+        (resource, resource.get("outputs") or {}) for resource in resources if not resource.get("delete")
+    ]
+    in_use = [image for resource, outputs in living if (image := _of_service(resource, outputs))]
     used, former = {*in_use, *map(_bare, in_use)}, {_name(image): image for image in in_use}
     found: dict[str, str] = {}
-    for one, outputs in living:
-        key = keys.get(str(one["urn"]).rsplit("::", 1)[-1])
+    for resource, outputs in living:
+        key = keys.get(str(resource["urn"]).rsplit("::", 1)[-1])
         asked = outputs.get("image")
-        if one["type"] == _PINNED and key and isinstance(asked, str):
+        if resource["type"] == _PINNED and key and isinstance(asked, str):
             found[key] = asked if asked in used or key in _COPIED_FROM else former.get(_name(asked), asked)
     return found
 
 
 def prometheus_server(resources: Sequence[Mapping[str, Any]]) -> str | None:
-    """The server that runs Prometheus, from a state's resources; None if there is none."""
-    for one in resources:
-        if one["type"] == _SERVICE and str(one["urn"]).endswith("::monitoring") and not one.get("delete"):
-            placement = ((one.get("outputs") or {}).get("taskSpec") or {}).get("placement") or {}
+    """Return the server that runs Prometheus, from a state's resources; None if there is none."""
+    for resource in resources:
+        if (
+            resource["type"] == _SERVICE
+            and str(resource["urn"]).endswith("::monitoring")
+            and not resource.get("delete")
+        ):
+            placement = ((resource.get("outputs") or {}).get("taskSpec") or {}).get("placement") or {}
             found = [str(rule).partition("==")[2] for rule in placement.get("constraints") or ()]
             return next(filter(None, found), None)
     return None
@@ -73,7 +79,7 @@ def kept_in_place(config: StackConfig, server: str | None) -> StackConfig:
 
 
 def _of_service(resource: Mapping[str, Any], outputs: Mapping[str, Any]) -> str:
-    """The image of a swarm service; nothing for any other resource."""
+    """Return the image of a swarm service; nothing for any other resource."""
     if resource["type"] != _SERVICE:
         return ""
     container = (outputs.get("taskSpec") or {}).get("containerSpec") or {}
@@ -81,7 +87,7 @@ def _of_service(resource: Mapping[str, Any], outputs: Mapping[str, Any]) -> str:
 
 
 def _bare(reference: str) -> str:
-    """An image without its digest."""
+    """Return an image without its digest."""
     return reference.partition("@")[0]
 
 
@@ -90,20 +96,22 @@ def _name(reference: str) -> str:
 
 
 def resources_of_state(state: Mapping[str, Any]) -> Sequence[Mapping[str, Any]]:
-    """The resources of a state, in the format of `pulumi stack export` or of a self-managed backend's
-    file."""
+    """Return the resources of a state, in the format of `pulumi stack export` or of a self-managed backend's
+    file.
+    """
     deployment = state.get("deployment") or (state.get("checkpoint") or {}).get("latest") or {}
     return deployment.get("resources") or ()
 
 
 def resource_name(key: str) -> str:
-    """The logical name of the resource that pins the image of a key: `aerospike-agent-image`."""
+    """Return the logical name of the resource that pins the image of a key: `aerospike-agent-image`."""
     return re.sub("[A-Z]", lambda letter: f"-{letter[0].lower()}", key.replace(".", "-"))
 
 
 def kept(config: StackConfig, running: Images) -> tuple[StackConfig, tuple[Kept, ...]]:
-    """The configuration with the running image for each unset key, and those images that are older than the
-    default."""
+    """Return the configuration with the running image for each unset key, and those images that are older
+    than the default.
+    """
     defaults, sections = newest_images(config), dict[str, Any]()
     found: list[Kept] = []
     for key, image in running.items():
@@ -125,12 +133,18 @@ def kept(config: StackConfig, running: Images) -> tuple[StackConfig, tuple[Kept,
 
 
 def told(kept_ones: Sequence[Kept], tls: str = "") -> str:
-    """One sentence on the kept images and how to upgrade them; empty if there is nothing to report.
+    """Return one sentence on the kept images and how to upgrade them; empty if there is nothing to report.
 
     tls: the note from `default_tls.settled`.
     """
-    ways = {one: ", then ".join(release_series.way(one.image, one.newest)) for one in kept_ones}
-    each = [f"{one.image} (new stacks get {one.newest}; set {one.key}: {way})" for one, way in ways.items()]
+    ways = {
+        kept_image: ", then ".join(release_series.way(kept_image.image, kept_image.newest))
+        for kept_image in kept_ones
+    }
+    each = [
+        f"{kept_image.image} (new stacks get {kept_image.newest}; set {kept_image.key}: {way})"
+        for kept_image, way in ways.items()
+    ]
     each += [tls] if tls else []
     if not each:
         return ""
@@ -138,7 +152,7 @@ def told(kept_ones: Sequence[Kept], tls: str = "") -> str:
 
 
 def newest_images(config: StackConfig) -> dict[str, str]:
-    """The default images of a new stack, by key."""
+    """Return the default images of a new stack, by key."""
     found = {"database.image": config.database.of_flavor.image}
     for name, service in config.services.items():
         found |= {f"{name}.{key}": image for key, image in type(service)().values(*service.IMAGES).items()}

@@ -26,28 +26,28 @@ class Key:
 
     @property
     def name(self) -> str:
-        """The path as the manual writes it: `database.users[].host`."""
+        """Return the path as the manual writes it: `database.users[].host`."""
         return ".".join(self.path).replace(".[]", "[]")
 
     @property
     def has_keys(self) -> bool:
-        """Whether it holds further keys instead of a value."""
+        """Return whether it holds further keys instead of a value."""
         holds = inner(self.annotation)
         return is_section(holds[1] if holds else self.annotation)
 
     @property
     def secret(self) -> bool:
-        """Whether the value must never be shown."""
+        """Return whether the value must never be shown."""
         return self.annotation is SecretStr
 
     @property
     def required(self) -> bool:
-        """Whether the key has to be there."""
+        """Return whether the key has to be there."""
         return self._is("required")
 
     @property
     def is_open(self) -> bool:
-        """Whether its default follows from the rest of the configuration."""
+        """Return whether its default follows from the rest of the configuration."""
         return self._is("open")
 
     def _is(self, what: str) -> bool:
@@ -56,7 +56,7 @@ class Key:
 
 
 def bare(annotation: Any) -> Any:
-    """The annotation without `Annotated[...]` and without `| None`."""
+    """Return the annotation without `Annotated[...]` and without `| None`."""
     while True:
         if get_origin(annotation) is Annotated:
             annotation = get_args(annotation)[0]
@@ -68,17 +68,19 @@ def bare(annotation: Any) -> Any:
 
 
 def is_section(annotation: Any) -> bool:
-    """Whether values of this annotation are mappings with known keys."""
+    """Return whether values of this annotation are mappings with known keys."""
     return isinstance(annotation, type) and issubclass(annotation, Section)
 
 
 def fields_of(section: type[Section]) -> dict[str, FieldInfo]:
-    """The fields of a section by the keys that users write."""
+    """Return the fields of a section by the keys that users write."""
     return {info.alias or name: info for name, info in section.model_fields.items()}
 
 
 def inner(annotation: Any) -> tuple[str, Any] | None:
-    """For a list or a mapping with free names: its step in a path (`[]` or `<name>`) and what it holds."""
+    """Return the step in a path (`[]` or `<name>`) and the item type of a list or of a mapping with free
+    names.
+    """
     origin = get_origin(annotation)
     if origin is tuple:
         return "[]", bare(get_args(annotation)[0])
@@ -88,7 +90,7 @@ def inner(annotation: Any) -> tuple[str, Any] | None:
 
 
 def all_keys(section: type[Section] = StackConfig, above: tuple[str, ...] = ()) -> Iterator[Key]:
-    """Every key of the configuration, sections before what is in them."""
+    """Yield every key of the configuration, sections before what is in them."""
     for name, field in fields_of(section).items():
         annotation = bare(field.annotation)
         path = (*above, name)
@@ -101,12 +103,12 @@ def all_keys(section: type[Section] = StackConfig, above: tuple[str, ...] = ()) 
 
 
 def annotation_at(path: Sequence[str | int]) -> Any:
-    """The type at a path of the configuration; None if there is no such key."""
+    """Return the type at a path of the configuration; None if there is no such key."""
     return _at(path)[1]
 
 
 def expected(annotation: Any, field: FieldInfo | None = None) -> str:
-    """What a value of this annotation has to be, in words, with the range that its field gives."""
+    """Return what a value of this annotation has to be, in words, with the range that its field gives."""
     if is_section(annotation):
         return "a mapping"
     if get_origin(annotation) is Literal:
@@ -129,7 +131,10 @@ _PLURAL: dict[Any, str] = {int: "whole numbers", str: "text", bool: "true or fal
 
 
 def bounds(field: FieldInfo) -> str:
-    """The range of a number, or of the numbers of a list: ` from 1 to 100`; empty when there is none."""
+    """Return the range of a number, or of the numbers of a list: ` from 1 to 100`.
+
+    The result is empty when there is none.
+    """
     lowest = highest = None
     for constraint in _constraints(field.metadata, field.annotation):
         if isinstance(constraint, Ge):
@@ -151,7 +156,7 @@ def _constraints(metadata: Sequence[Any], annotation: Any) -> Iterator[Any]:
 
 
 def field_at(path: Sequence[str | int]) -> FieldInfo | None:
-    """The field that holds the value at a path, be it the value of the field itself or of its list."""
+    """Return the field that holds the value at a path, be it the value of the field itself or of its list."""
     return _at(path)[0]
 
 
@@ -171,10 +176,10 @@ def _at(path: Sequence[str | int]) -> tuple[FieldInfo | None, Any]:
 
 
 def one_of(choices: Sequence[str]) -> str:
-    """`a`, `a or b`, `one of a, b, c`."""
+    """Format a choice as `a`, `a or b` or `one of a, b, c`."""
     return " or ".join(choices) if len(choices) < 3 else f"one of {', '.join(choices)}"
 
 
 def secret_at(path: Sequence[str | int]) -> bool:
-    """Whether the value at this path is a secret."""
+    """Return whether the value at this path is a secret."""
     return annotation_at(path) is SecretStr

@@ -85,7 +85,7 @@ def _remove(raw: Raw, loc: Loc) -> Loc:
 
 
 def _holder(raw: Raw, loc: Loc) -> Any:
-    """The mapping or list that contains the value at `loc`."""
+    """Return the mapping or list that contains the value at `loc`."""
     holder: Any = raw
     for step in loc[:-1]:
         holder = _step(holder, step)
@@ -138,7 +138,7 @@ def _siblings(loc: Loc) -> list[str]:
 
 
 def _near_sibling(loc: Loc) -> str | None:
-    """The key of the same section that was most likely meant."""
+    """Return the key of the same section that was most likely meant."""
     folded = {_folded(candidate): candidate for candidate in _siblings(loc)}
     found = difflib.get_close_matches(_folded(str(loc[-1])), list(folded), n=1, cutoff=0.6)
     return folded[found[0]] if found else None
@@ -149,7 +149,9 @@ def _folded(name: str) -> str:
 
 
 def _offer(loc: Loc, near: str | None) -> str:
-    """A hint for an unknown key: a similar sibling, the same name in another section, or all valid keys."""
+    """Return a hint for an unknown key: a similar sibling, the same name in another section, or all valid
+    keys.
+    """
     if near is not None:
         return f"; did you mean {NAMESPACE}:{join((*loc[:-1], near))}?"
     elsewhere = [key.path for key in schema.all_keys() if key.path[-1] == loc[-1] and "[]" not in key.path]

@@ -13,23 +13,23 @@ TELLING: Final = frozenset({_COMPONENT, _USER})
 
 
 def deployed(resources: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:
-    """The privileges of the site's account, from a state's resources; empty without a site.
+    """Return the privileges of the site's account, from a state's resources; empty without a site.
 
     The component's outputs come first, because a refresh rewrites the account's. Early releases lack them.
     """
     declared, found = [], []
-    for one in resources:
-        name, outputs = str(one.get("urn")).rpartition("::")[2], one.get("outputs") or {}
-        if one["type"] == _COMPONENT and name == "wordpress-sql":
+    for resource in resources:
+        name, outputs = str(resource.get("urn")).rpartition("::")[2], resource.get("outputs") or {}
+        if resource["type"] == _COMPONENT and name == "wordpress-sql":
             declared += [grant for user in outputs.get("declaredUsers", {}).values() for grant in user]
-        elif one["type"] == _USER and name.startswith("wordpress-sql-"):
+        elif resource["type"] == _USER and name.startswith("wordpress-sql-"):
             found += [grant for grant in outputs.get("grants") or () if grant["on"] == f"{outputs['user']}.*"]
     privileges = next((grant["privileges"] for grant in declared + found), ())
-    return tuple(one for one in privileges if one in grants.PRIVILEGES)
+    return tuple(privilege for privilege in privileges if privilege in grants.PRIVILEGES)
 
 
 def kept(config: StackConfig, running: Sequence[str]) -> StackConfig:
-    """The configuration with the site's privileges filled in."""
+    """Return the configuration with the site's privileges filled in."""
     privileges = config.wordpress.privileges or tuple(running) or grants.OF_APPLICATION
     site = config.wordpress.model_copy(update={"privileges": privileges})
     return config.model_copy(update={"wordpress": site})

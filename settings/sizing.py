@@ -29,7 +29,7 @@ class Hardware:
 
 
 def ordered_hardware(config: StackConfig, server: Server) -> Hardware:
-    """A server's size according to the configuration; unknown for an existing server."""
+    """Return a server's size according to the configuration; unknown for an existing server."""
     flavor = catalogue.flavor(server.flavor) if server.flavor else None
     disks = server.disks_gb[: 1 if config.host.data_disk.filesystem == "none" else 2]
     return Hardware(
@@ -40,9 +40,11 @@ def ordered_hardware(config: StackConfig, server: Server) -> Hardware:
 
 
 def environment(config: StackConfig, measured: Mapping[str, Hardware] | None = None) -> dict[str, str]:
-    """Sizes as services/galera/server/flavor.sh takes them. measured: existing servers."""
+    """Return the sizes as services/galera/server/flavor.sh takes them. `measured` has those of existing
+    servers.
+    """
     database, measured = config.database, measured or {}
-    pool = buffer_pool_mb(config, {name: one.memory_mb for name, one in measured.items()})
+    pool = buffer_pool_mb(config, {name: hardware.memory_mb for name, hardware in measured.items()})
     sizes = {"GALERA_BUFFER_POOL_MB": pool, "GALERA_MAX_CONNECTIONS": FIXED_CONNECTIONS}
     if database.auto_size is not False:
         sizes |= _derived(config, pool, measured)
@@ -58,13 +60,17 @@ def _derived(config: StackConfig, pool: int, measured: Mapping[str, Hardware]) -
     """Sizes are also bounded by the buffer pool: a small one says that the server is not ours alone."""
     database = config.database
     servers = [
-        (measured.get(one.server.name) or ordered_hardware(config, one.server), one.members)
-        for one in carriers(config)
+        (measured.get(carrier.server.name) or ordered_hardware(config, carrier.server), carrier.members)
+        for carrier in carriers(config)
     ]
-    shares = [(one.memory_mb - SYSTEM_MB) // members for one, members in servers if one.memory_mb]
+    shares = [
+        (hardware.memory_mb - SYSTEM_MB) // members for hardware, members in servers if hardware.memory_mb
+    ]
     memory = database.memory_mb or min(shares, default=0)
-    cores = min((one.cores for one, _ in servers if one.cores), default=0)
-    tenth = min((one.disk_mb // members // 10 for one, members in servers if one.disk_mb), default=0)
+    cores = min((hardware.cores for hardware, _ in servers if hardware.cores), default=0)
+    tenth = min(
+        (hardware.disk_mb // members // 10 for hardware, members in servers if hardware.disk_mb), default=0
+    )
     spare = (memory - pool - database.of_flavor.server_mb) * 3 // 4
     fitting = spare // CONNECTION_MB if memory else FIXED_CONNECTIONS
     connections = _between(25, min(fitting, max(FIXED_CONNECTIONS, pool // 4)), 2000)
@@ -83,9 +89,9 @@ def _between(least: int, value: int, most: int) -> int:
 
 
 def runs_fixed(resources: Sequence[Mapping[str, Any]]) -> bool:
-    """Whether a state's resources have members, and none of them has derived sizes."""
+    """Return whether a state's resources have members, and none of them has derived sizes."""
     environments = member_environments(resources)
-    return bool(environments) and not any(REDO_LOG in one for one in environments)
+    return bool(environments) and not any(REDO_LOG in environment for environment in environments)
 
 
 def kept(config: StackConfig, *, fixed: bool) -> StackConfig:

@@ -58,13 +58,16 @@ class CreatedDatabase:
 
 
 def head(path: Path) -> bytes:
-    """The beginning of the script, decompressed. Raises OSError, EOFError or LZMAError for a damaged file."""
+    """Return the beginning of the script, decompressed.
+
+    Raises OSError, EOFError or LZMAError for a damaged file.
+    """
     with closing(_opened(path)) as text:
         return text.read(HEAD)
 
 
 def names_no_database(text: str) -> bool:
-    """Whether the script's first table is unqualified, with no database selected before it."""
+    """Return whether the script's first table is unqualified, with no database selected before it."""
     for beginning in _beginnings(text):
         if beginning.split(" ", 1)[0] in _CHOOSES:
             return False
@@ -75,7 +78,7 @@ def names_no_database(text: str) -> bool:
 
 
 def _beginnings(text: str) -> Iterator[str]:
-    """The first words of each statement, as in "DROP TABLE IF EXISTS SHOP . CUSTOMER"."""
+    """Yield the first words of each statement, as in "DROP TABLE IF EXISTS SHOP . CUSTOMER"."""
     words: list[str] = []
     for token in _TOKEN.finditer(text):
         if token["mark"] == ";":
@@ -91,7 +94,7 @@ def _beginnings(text: str) -> Iterator[str]:
 
 
 def created_databases(path: Path) -> Iterator[CreatedDatabase]:
-    """The databases that a script creates within its first `MOST_READ` bytes."""
+    """Yield the databases that a script creates within its first `MOST_READ` bytes."""
     with closing(_opened(path)) as text:
         kept = b""
         for _ in range(MOST_READ // _CHUNK):

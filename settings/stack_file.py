@@ -32,7 +32,7 @@ class StackFileError(Exception):
 
 
 def read(path: Path) -> dict[str, Any]:
-    """The sections of a stack file by name, with encrypted values as `{"secure": ...}`.
+    """Return the sections of a stack file by name, with encrypted values as `{"secure": ...}`.
 
     Raises `StackFileError` if the file is missing, or if the engine would reject it or ignore a part of it.
     """
@@ -56,13 +56,15 @@ def read(path: Path) -> dict[str, Any]:
 
 
 def plain_sections(path: Path) -> dict[str, dict[str, Any]]:
-    """The sections without their encrypted values, which need the secrets provider. Raises
-    `StackFileError`."""
+    """Return the sections without their encrypted values, which need the secrets provider.
+
+    Raises `StackFileError`.
+    """
     return {name: _plain(section) for name, section in read(path).items()}
 
 
 def _plain(section: Any) -> dict[str, Any]:
-    """A section, which may be JSON text to the engine, without what is encrypted."""
+    """Return a section, which may be JSON text to the engine, without what is encrypted."""
     try:
         given = json.loads(section) if isinstance(section, str) else section
     except json.JSONDecodeError:
@@ -95,7 +97,7 @@ def _fault(path: Path, error: Exception) -> str:
 
 
 def _sections(path: Path, config: Mapping[Any, Any]) -> dict[str, Any]:
-    """Our sections by name. The engine treats a key without a namespace as the project's."""
+    """Return our sections by name. The engine treats a key without a namespace as the project's."""
     found: dict[str, Any] = {}
     spelled: dict[str, str] = {}
     for key, value in config.items():
@@ -122,7 +124,7 @@ def section(text: str) -> Any:
 
 
 def holds(path: Path, sections: Mapping[str, Any]) -> bool:
-    """Whether a file has exactly these sections. An encrypted value may be anything."""
+    """Return whether a file has exactly these sections. An encrypted value may be anything."""
     try:
         return _matches(read(path), sections)
     except StackFileError:
@@ -140,7 +142,7 @@ def _matches(written: Any, value: Any) -> bool:
 
 
 def encrypted_keys(path: Path) -> frozenset[str]:
-    """The keys that are encrypted in a stack file; empty if there is no such file.
+    """Return the keys that are encrypted in a stack file; empty if there is no such file.
 
     Raises `StackFileError` like `read`: if only the engine accepts a file, it has ignored a part of it.
     """

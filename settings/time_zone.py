@@ -10,9 +10,13 @@ from settings import my_cnf
 
 
 def system_zone(text: str) -> str | None:
-    """The value of TZ for an option file; None if the file sets no zone, or an invalid one."""
+    """Return the value of TZ for an option file; None if the file sets no zone, or an invalid one."""
     names = ("default_time_zone", "loose_default_time_zone")
-    values = [one.value or "" for one in my_cnf.read(text)[0] if one.name.lower().replace("-", "_") in names]
+    values = [
+        option.value or ""
+        for option in my_cnf.read(text)[0]
+        if option.name.lower().replace("-", "_") in names
+    ]
     found = re.fullmatch(r"""["']?([\w/:+-]+)["']?\s*(#.*)?""", values[-1]) if values else None
     if not found or found[1].upper() in ("SYSTEM", "UTC", "+00:00"):
         return None

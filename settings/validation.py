@@ -38,7 +38,7 @@ def validate(stack: str, root: Path, state: IO[str] | None, *, recorded_servers:
 def checked(
     stack: str, root: Path, state: IO[str] | None, *, recorded_servers: bool = False
 ) -> Settings | None:
-    """The stack's settings; None when there are problems, all of which have been shown.
+    """Return the stack's settings; None when there are problems, all of which have been shown.
 
     recorded_servers: the program passes the servers to `load`, so they are taken from the state.
     """
@@ -55,7 +55,7 @@ def checked(
         print(f"--running is not a Pulumi state export: {error}", file=sys.stderr)
         return None
     if recorded_servers and isinstance(servers := raw.get("servers") or {}, dict):
-        entries = [existing.entry_of(*one) for one in existing.records(deployed or ()).items()]
+        entries = [existing.entry_of(*record) for record in existing.records(deployed or ()).items()]
         if not entries:
             advice = "if your program lists them, `galera-swarm preview` checks everything"
             print(f"Neither {path.name} nor the state has servers or a cloud; {advice}.", file=sys.stderr)

@@ -104,7 +104,7 @@ def logins(context: Context) -> Iterator[Problem]:
 
 
 def is_taken(name: str, flavor: Flavor) -> bool:
-    """Whether an account of that name is the server's or galera-swarm's."""
+    """Return whether an account of that name is the server's or galera-swarm's."""
     return name.lower() in flavor.system_users or name.lower().startswith(grants.SYSTEM_USER_PREFIX)
 
 
@@ -125,7 +125,7 @@ def granted(context: Context) -> Iterator[Problem]:
 
 
 def privileges(key: str, grant: Grant, database: Database) -> list[Problem]:
-    """The errors of a grant, or else its risks. key: of the section that lists the privileges."""
+    """Yield the errors of a grant, or else its risks. `key` names the section that lists the privileges."""
     errors = list(_invalid(key, grant, database.of_flavor))
     if errors or database.flavor != "mariadb" or not grants.is_object(grant.on):
         return errors
@@ -138,8 +138,10 @@ def _escalating(key: str, grant: Grant) -> Iterator[Problem]:
     if has_all and grant.on == "*.*":
         return  # an administrator has nothing to gain
     risk = "lets the account exceed its privileges on Galera (docs/explanation/security.md#ordinary-accounts)"
-    if risky := [one for one in grants.ESCALATING if has_all or one in given]:
-        usual = [one for one in grants.OF_APPLICATION if not grants.misplaced(one, grant.on)]
+    if risky := [privilege for privilege in grants.ESCALATING if has_all or privilege in given]:
+        usual = [
+            privilege for privilege in grants.OF_APPLICATION if not grants.misplaced(privilege, grant.on)
+        ]
         fix = f"write [{', '.join(usual)}]" if has_all else f"remove {', '.join(risky)}"
         text = f"{risk}; unless you trust it like root, {fix}"
         yield Problem(key=f"{key}.privileges", value=show(grant.privileges), text=text, severity="warning")

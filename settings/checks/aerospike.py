@@ -23,7 +23,7 @@ _NAMESPACE = re.compile(r"[A-Za-z][A-Za-z0-9_\-]{0,30}")
 
 
 def _section(context: Context) -> Aerospike | None:
-    """The section, or None if Aerospike is disabled."""
+    """Return the section, or None if Aerospike is disabled."""
     section = context.config.aerospike
     return section if section.enabled else None
 
@@ -116,7 +116,9 @@ def memory(context: Context) -> Iterator[Problem]:
     carrying = context.config.servers.expanded[: section.replicas]
     server, limit = smallest_memory_mb(carrying), section.memory_mb
     room = limit if limit is not None else server - SYSTEM_MB if server is not None else None
-    wanted = sum(one.size_mb for one in section.effective_namespaces if one.storage == "memory")
+    wanted = sum(
+        namespace.size_mb for namespace in section.effective_namespaces if namespace.storage == "memory"
+    )
     if room is not None and wanted and wanted + SERVER_MB > room:
         whose = "aerospike.memoryMb allows" if limit is not None else "the smallest server leaves"
         text = f"need {wanted} MB of memory and the server {SERVER_MB} MB, but {whose} {room} MB"
@@ -128,7 +130,9 @@ def disk(context: Context) -> Iterator[Problem]:
     section = _section(context)
     if section is None or context.config.servers.existing:
         return
-    wanted = sum(one.size_mb for one in section.effective_namespaces if one.storage == "device")
+    wanted = sum(
+        namespace.size_mb for namespace in section.effective_namespaces if namespace.storage == "device"
+    )
     carrying = context.config.servers.expanded[: section.replicas]
     for server in carrying:
         # With host.dataDisk.filesystem none, Docker's data is on the first disk, otherwise on the second.

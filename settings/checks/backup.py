@@ -25,7 +25,7 @@ _S3_REQUIRED = ("endpoint", "bucket", "access_key", "secret_key")
 
 
 def _section(context: Context) -> Backup | None:
-    """The section, or None if backups are disabled."""
+    """Return the section, or None if backups are disabled."""
     section = context.config.backup
     return section if section.enabled else None
 
@@ -101,7 +101,7 @@ def source(context: Context) -> Iterator[Problem]:
 
 
 def _place(context: Context, store: BackupStore) -> list[str]:
-    """The repository's location as a list: kind, host and path components."""
+    """Return the repository's location as a list: kind, host and path components."""
     if store.kind == "directory":
         path = f"{store.server or context.config.servers.names[0]}/{store.path}"
     else:

@@ -52,7 +52,7 @@ def _split(url: str) -> SplitResult | None:
 
 
 def is_loopback(url: str) -> bool:
-    """Whether a URL points to this machine, as the sandbox's does."""
+    """Return whether a URL points to this machine, as the sandbox's does."""
     parts = _split(url)
     return parts is not None and parts.hostname in LOOPBACK_HOSTS
 
@@ -120,7 +120,7 @@ def ssh_key_file(context: Context) -> Iterator[Problem]:
 
 
 def _key_fault(content: bytes, name: str) -> str | None:
-    """Why a key cannot be used; None when it can."""
+    """Return why a key cannot be used; None when it can."""
     rewrite = f"ssh-keygen -p -N '' -f {shlex.quote(name)}"
     try:
         content.decode()

@@ -56,7 +56,7 @@ def default_recursors(context: Context) -> Iterator[Problem]:
     if (
         consul.enabled
         and not consul.recursors
-        and any((one.os or "").startswith("UBUNTU") for one in servers)
+        and any((server.os or "").startswith("UBUNTU") for server in servers)
     ):
         text = (
             "is not set, so on Ubuntu the agents answer only for Consul's own names; if clients use an agent"

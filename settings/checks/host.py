@@ -175,7 +175,7 @@ def public_ports(context: Context) -> Iterator[Problem]:
     ssh = {22, *(server.port for server in context.listed)}
     for index, entry in enumerate(entries):
         key, value = f"host.publicPorts[{index}].port", show(entry.port)
-        if entry.port and entry.port in [one.port for one in entries[:index]]:
+        if entry.port and entry.port in [entry.port for entry in entries[:index]]:
             yield Problem(key=key, value=value, text="is named twice; put its sources into one list")
         elif entry.port in ssh:
             yield Problem(key=key, value=value, text="is SSH's, which always stays open; remove the entry")

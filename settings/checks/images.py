@@ -15,7 +15,9 @@ IMAGE = re.compile(
 
 
 def version(image: str, repository: str) -> tuple[int, int, int] | None:
-    """The version in an image's tag. A tag without a patch number means the newest release of its series.
+    """Return the version in an image's tag.
+
+    A tag without a patch number means the newest release of its series.
 
     None if the tag has no version, or the image is from another repository.
     """
@@ -36,13 +38,13 @@ def reference(key: str, given: str, example: str) -> Iterator[Problem]:
 
 
 def untagged(key: str, given: str, who: str) -> Problem:
-    """The warning for a reference without a tag or digest."""
+    """Return the warning for a reference without a tag or digest."""
     text = f"has no tag: {who} started at different times may run different versions"
     return Problem(key=key, value=show(given), text=text, severity="warning")
 
 
 def _of(name: str) -> Check:
-    """The check for one service's images. The database's image has its own, in `database.py`."""
+    """Return the check for one service's images. The database's image has its own, in `database.py`."""
 
     def find(context: Context) -> Iterator[Problem]:
         service = context.config.services[name]

@@ -128,14 +128,17 @@ def _dump(path: Path, text: str, database: Database) -> Iterator[Problem]:
         fault = 'looks like a dump but lacks the last line "-- Dump completed": it may be truncated'
         yield Problem(key=_KEY, value=value, text=fault, severity="warning")
     if names_no_database(text) and not _client_chooses(database.my_cnf):
-        yield from _without_database(value, [one.name for one in database.databases])
+        yield from _without_database(value, [entry.name for entry in database.databases])
     if database.databases:
         for created in created_databases(path):
             yield from _charset_mismatch(value, created, database)
 
 
 def _is_cut_off(path: Path) -> bool:
-    """Whether an uncompressed dump lacks its last line. A dump without comments lacks the header too."""
+    """Return whether an uncompressed dump lacks its last line.
+
+    A dump without comments lacks the header too.
+    """
     with path.open("rb") as file:
         if file.read(2) == b"\x1f\x8b" or path.name.lower().endswith((".gz", ".xz")):
             return False
@@ -161,9 +164,9 @@ def _without_database(value: str, declared: list[str]) -> Iterator[Problem]:
 
 
 def _client_chooses(text: str) -> bool:
-    """Whether the option file sets the client's default database, which init scripts use too."""
+    """Return whether the option file sets the client's default database, which init scripts use too."""
     options, _ = my_cnf.read(text)
-    return any(one.name == "database" and one.group in {"client", "mysql"} for one in options)
+    return any(option.name == "database" and option.group in {"client", "mysql"} for option in options)
 
 
 def _charset_mismatch(value: str, created: CreatedDatabase, database: Database) -> Iterator[Problem]:
@@ -185,7 +188,7 @@ def _charset_mismatch(value: str, created: CreatedDatabase, database: Database) 
 
 
 def _in_cluster(collation: str, database: Database) -> str:
-    """The name that a collation has in the cluster (`adapt_dump` in services/galera/server/flavor.sh)."""
+    """Return a collation's name in the cluster (`adapt_dump` in services/galera/server/flavor.sh)."""
     if database.flavor != "mariadb":
         return collation
     version = images.version(database.effective_image, database.of_flavor.repository)

@@ -75,7 +75,7 @@ def client_address(context: Context) -> Iterator[Problem]:
             yield Problem(key=key, text=text, severity="warning")
         users = config.database.users
         for index, user in enumerate(users):
-            if all(_is_within(one.host, overlay) for one in users if one.name == user.name):
+            if all(_is_within(other.host, overlay) for other in users if other.name == user.name):
                 text = (
                     f"matches only containers on the overlay network: with {key}, other clients of the load"
                     f" balancers cannot log in as {user.name}; add an entry with their addresses"
@@ -85,7 +85,7 @@ def client_address(context: Context) -> Iterator[Problem]:
 
 
 def _is_within(host: str, network: IPv4Network) -> bool:
-    """Whether an account's host (an address, address/netmask, or octets and %) lies in the network."""
+    """Return whether an account's host (an address, address/netmask, or octets and %) lies in the network."""
     octets = [part for part in host.split(".") if part != "%"]
     if host.endswith(".%"):
         host = f"{'.'.join([*octets, '0', '0', '0'][:4])}/{8 * len(octets)}"
@@ -126,7 +126,7 @@ def _unusable(given: str, config: StackConfig) -> str | None:
     for entry in config.servers.existing or ():
         if given in (entry.host, entry.private_ip):
             return f"is the address of {entry.name}; choose an unused one"
-    if not config.servers.existing and len({one.datacenter for one in config.servers.expanded}) > 1:
+    if not config.servers.existing and len({server.datacenter for server in config.servers.expanded}) > 1:
         return "cannot move between datacenters; give clients every server instead (`galera-swarm connect`)"
     return None
 

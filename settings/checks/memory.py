@@ -17,7 +17,8 @@ _SIZES = (
 
 
 def _tightest(config: StackConfig) -> tuple[int, str] | None:
-    """The least memory in MB that any member has after the system's share, and a description of its server.
+    """Return the least memory in MB that any member has after the system's share, and a description of its
+    server.
 
     None if no server's memory is known.
     """
@@ -26,7 +27,7 @@ def _tightest(config: StackConfig) -> tuple[int, str] | None:
         for carrier in carriers(config)
         if (memory := carrier.server.known_memory_mb) is not None
     ]
-    return min(found, key=lambda one: one[0], default=None)
+    return min(found, key=lambda entry: entry[0], default=None)
 
 
 def _for(carrier: Carrier) -> str:
@@ -44,7 +45,7 @@ def container(context: Context) -> Iterator[Problem]:
 
 
 def _limit_of(name: str) -> Check:
-    """The check that another service's memory limit leaves room for the system."""
+    """Return the check that another service's memory limit leaves room for the system."""
 
     def find(context: Context) -> Iterator[Problem]:
         servers, service = context.config.servers, context.config.services[name]
@@ -80,7 +81,7 @@ def pool_in_server(context: Context) -> Iterator[Problem]:
 
 
 def _server(context: Context) -> tuple[str, int]:
-    """The name of the database server, and its idle memory use in MB without the buffer pool."""
+    """Return the name of the database server, and its idle memory use in MB without the buffer pool."""
     flavor = context.config.database.of_flavor
     return flavor.server, flavor.server_mb
 
@@ -109,7 +110,7 @@ def write_cache(context: Context) -> Iterator[Problem]:
     for carrier in carriers(context.config):
         disk = ordered_hardware(context.config, carrier.server).disk_mb
         found.append((disk // 2 // carrier.members, f"{carrier.server.name}{_for(carrier)}"))
-    most, where = min(found, key=lambda one: one[0])
+    most, where = min(found, key=lambda entry: entry[0])
     if gcache is not None and gcache > most:
         text = f"must be {most} or less: half of the disk with the data of {where}"
         yield Problem(key="database.gcacheMb", value=show(gcache), text=text)

@@ -34,7 +34,7 @@ def memory(context: Context) -> Iterator[Problem]:
     if not (section.enabled and section.grafana.enabled):
         return
     place = monitoring_place(context.config)
-    server = next((one for one in servers.expanded if one.name == place), None)
+    server = next((server for server in servers.expanded if server.name == place), None)
     if server is None:
         return
     limit, known = section.grafana.memory_mb, server.known_memory_mb

@@ -12,7 +12,7 @@ _LAST_LABEL = re.compile(r"[a-z]{2,63}")
 
 
 def label_fault(label: str) -> str | None:
-    """Why the cloud refuses a label of a host name; None when it is right."""
+    """Return why the cloud refuses a label of a host name; None when it is right."""
     if not label:
         return "must not be empty"
     if label != label.lower():
@@ -27,7 +27,7 @@ def label_fault(label: str) -> str | None:
 
 
 def domain_fault(domain: str) -> str | None:
-    """Why the cloud refuses a domain; None when it is right."""
+    """Return why the cloud refuses a domain; None when it is right."""
     labels = domain.split(".")
     if len(labels) < 2:
         return "must have two labels or more, such as db.example.com"
@@ -41,12 +41,12 @@ def domain_fault(domain: str) -> str | None:
 
 
 def is_host(name: str) -> bool:
-    """Whether this is an IP address or a host name."""
+    """Return whether this is an IP address or a host name."""
     return is_address(name) or all(_FOREIGN_LABEL.fullmatch(label) for label in name.lower().split("."))
 
 
 def is_search_domain(domain: str) -> bool:
-    """Whether this is a valid DNS search domain; `.` alone means none.
+    """Return whether this is a valid DNS search domain; `.` alone means none.
 
     Underscores are allowed, because Active Directory domains have them.
     """
@@ -56,7 +56,7 @@ def is_search_domain(domain: str) -> bool:
 
 
 def is_address(text: str) -> bool:
-    """Whether this is an IP address."""
+    """Return whether this is an IP address."""
     try:
         ip_address(text)
     except ValueError:
@@ -74,6 +74,6 @@ def ipv4_network(cidr: str) -> IPv4Network | None:
 
 
 def nearest(name: str, known: Collection[str]) -> str:
-    """A "did you mean" suffix with the closest known name; empty if none is close."""
+    """Return a "did you mean" suffix with the closest known name; empty if none is close."""
     found = difflib.get_close_matches(name, list(known), n=1, cutoff=0.6)
     return f"; did you mean {found[0]}?" if found else ""

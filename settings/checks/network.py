@@ -128,7 +128,7 @@ def _overlap(network: IPv4Network, config: StackConfig) -> str | None:
 
 
 def _trusted(config: StackConfig) -> Iterator[tuple[str, IPv4Network]]:
-    """Networks from which clients come."""
+    """Yield the networks from which clients come."""
     for index, given in enumerate(config.host.trusted_subnets):
         network = names.ipv4_network(given)
         if network is not None:
@@ -136,7 +136,7 @@ def _trusted(config: StackConfig) -> Iterator[tuple[str, IPv4Network]]:
 
 
 def _addresses(config: StackConfig) -> Iterator[tuple[str, IPv4Address]]:
-    """Addresses outside the stack that its servers talk to."""
+    """Yield the addresses outside the stack that its servers talk to."""
     given = [(f"host.dns[{index}]", host) for index, host in enumerate(config.host.dns)]
     given += [(f"host.ntpServers[{index}]", host) for index, host in enumerate(config.host.ntp_servers)]
     for index, mirror in enumerate(config.host.registry_mirrors):
@@ -163,7 +163,7 @@ def mtu(context: Context) -> Iterator[Problem]:
     network, servers = context.config.network, context.config.servers.expanded
     if network.mtu is None or network.mtu <= INTERFACE_MTU:
         return
-    may_be_raised = all(one.image or one.user_data or one.post_install_uri for one in servers)
+    may_be_raised = all(server.image or server.user_data or server.post_install_uri for server in servers)
     text = f"is more than the MTU of the servers' interfaces, {INTERFACE_MTU}"
     if network.encrypted:
         text += (

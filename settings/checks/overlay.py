@@ -12,7 +12,7 @@ RESERVED = 3
 
 
 def tenants(config: StackConfig) -> dict[str, int]:
-    """The number of containers that each service has on the overlay network in steady state."""
+    """Return the number of containers that each service has on the overlay network in steady state."""
     found = {"database": sum(len(servers) for _, _, servers in member_services(config))}
     found["replication"] = found["database"] if config.database.replicate_from else 0
     for name, service in config.services.items():
@@ -53,7 +53,12 @@ _SERVICES = StackConfig().services
 _READS = (
     *("network.subnet", "servers.count", "database.mode", "database.members", "database.groups"),
     *(f"{name}.enabled" for name in _SERVICES),
-    *(f"{name}.{key}" for name, one in _SERVICES.items() if one.COUNT for key in one.values(one.COUNT)),
+    *(
+        f"{name}.{key}"
+        for name, service in _SERVICES.items()
+        if service.COUNT
+        for key in service.values(service.COUNT)
+    ),
 )
 
 CHECKS = (Check(reads=_READS, find=room),)

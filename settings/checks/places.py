@@ -103,7 +103,8 @@ def one_host(context: Context) -> Iterator[Problem]:
 
 
 def _on_one_host(config: StackConfig, names: Sequence[str]) -> list[str]:
-    """The largest set of these servers that can share a host: one per placement group, and all without one.
+    """Return the largest set of these servers that can share a host: one per placement group, and all without
+    one.
 
     A server appears once per vote.
     """
@@ -117,19 +118,21 @@ def _on_one_host(config: StackConfig, names: Sequence[str]) -> list[str]:
 
 
 def quorums(config: StackConfig) -> dict[str, Sequence[str]]:
-    """The servers that vote in each quorum. A server appears once per vote."""
+    """Return the servers that vote in each quorum. A server appears once per vote."""
     names = config.servers.names
-    further = (one for one in config.services.values() if one.enabled and one.voters)
+    further = (service for service in config.services.values() if service.enabled and service.voters)
     return {
-        "members of the database": [one.server.name for one in carriers(config) for _ in range(one.members)],
+        "members of the database": [
+            carrier.server.name for carrier in carriers(config) for _ in range(carrier.members)
+        ],
         "managers of the swarm": names[: manager_count(config)],
-        **{one.VOTERS: names[: one.voters] for one in further},
+        **{service.VOTERS: names[: service.voters] for service in further},
     }
 
 
 def _needed(config: StackConfig) -> set[str]:
-    """The servers whose loss costs a vote, or the copy of a record."""
-    keepers = max((one.keepers for one in config.services.values() if one.enabled), default=0)
+    """Return the servers whose loss costs a vote, or the copy of a record."""
+    keepers = max((service.keepers for service in config.services.values() if service.enabled), default=0)
     votes = (name for names in quorums(config).values() for name in names)
     return {*config.servers.names[:keepers], *votes}
 

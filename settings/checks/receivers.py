@@ -30,40 +30,40 @@ _DOUBTFUL = {
 def addresses(context: Context) -> Iterator[Problem]:
     """Require a valid URL for each receiver, and a payload format that its service accepts."""
     found = receivers(context.config.monitoring.alerts)
-    for one in found:
-        key = f"monitoring.alerts.{one.key}"
-        if text := _unusable(one, found):
+    for receiver in found:
+        key = f"monitoring.alerts.{receiver.key}"
+        if text := _unusable(receiver, found):
             yield Problem(key=key, text=text)
-        elif text := _doubtful(one):
+        elif text := _doubtful(receiver):
             yield Problem(key=key, text=text, severity="warning")
 
 
-def _unusable(one: Receiver, every: list[Receiver]) -> str:
-    if one.kind == "pagerduty" and not one.routing_key:
+def _unusable(receiver: Receiver, every: list[Receiver]) -> str:
+    if receiver.kind == "pagerduty" and not receiver.routing_key:
         return (
             "must be the integration key of an Events API v2 integration (32 characters), or its integration"
             " URL, https://events.pagerduty.com/integration/KEY/enqueue (the value is not shown)"
         )
-    if not _is_url(one.url):
+    if not _is_url(receiver.url):
         return "must be a URL that begins with https:// or http:// (the value is not shown)"
-    chat = chat_of(one.url)
-    if chat and chat != one.kind:
+    chat = chat_of(receiver.url)
+    if chat and chat != receiver.kind:
         return f"is a webhook of another service: move it to monitoring.alerts.{_KEYS[chat]}"
-    if one.key == "webhook" and chat and sum(other.kind == chat for other in every) > 1:
+    if receiver.key == "webhook" and chat and sum(other.kind == chat for other in every) > 1:
         return f"is a webhook of the same service as monitoring.alerts.{_KEYS[chat]}: remove one of the two"
     return ""
 
 
-def _doubtful(one: Receiver) -> str:
-    address = host_and_path(one.url)
-    if is_loopback(one.url):
+def _doubtful(receiver: Receiver) -> str:
+    address = host_and_path(receiver.url)
+    if is_loopback(receiver.url):
         return LOOPBACK
-    if chat_of(one.url) == "msteamsv2":
+    if chat_of(receiver.url) == "msteamsv2":
         return (
             "is an Office 365 connector, which Microsoft is retiring: create a webhook with the Workflows app"
             " of Teams, and set monitoring.alerts.teams to it"
         )
-    doubts = _DOUBTFUL.items() if one.kind == "webhook" else ()
+    doubts = _DOUBTFUL.items() if receiver.kind == "webhook" else ()
     return next((text for pattern, text in doubts if re.fullmatch(pattern, address)), "")
 
 
@@ -82,10 +82,10 @@ def image(context: Context) -> Iterator[Problem]:
     section = context.config.monitoring
     reference = IMAGE.fullmatch(section.alert_image)
     release = re.match(r"v?(\d+)\.(\d+)", reference["tag"] or "") if reference else None
-    for one in receivers(section.alerts) if release and section.enabled else ():
-        needed = _SINCE.get(one.kind, (0, 0))
+    for receiver in receivers(section.alerts) if release and section.enabled else ():
+        needed = _SINCE.get(receiver.kind, (0, 0))
         if release and (int(release[1]), int(release[2])) < needed:
-            text = f"must be {needed[0]}.{needed[1]} or newer for monitoring.alerts.{one.key}"
+            text = f"must be {needed[0]}.{needed[1]} or newer for monitoring.alerts.{receiver.key}"
             yield Problem(key="monitoring.alertImage", value=show(section.alert_image), text=text)
 
 

@@ -26,7 +26,7 @@ Group = tuple[str, Servers | ServerOverride]
 
 
 def declared(servers: Servers) -> Iterator[Group]:
-    """The common settings and each server's overrides, each with its key prefix."""
+    """Yield the common settings and each server's overrides, each with its key prefix."""
     yield "servers", servers
     for name, override in servers.overrides.items():
         yield join(("servers", "overrides", name)), override

@@ -21,7 +21,10 @@ TAKEN_PORTS = {
 
 
 def _ports(config: StackConfig) -> dict[str, dict[str, int]]:
-    """The ports that each section opens on servers, by key. In a conflict, the later key is reported."""
+    """Return the ports that each section opens on servers, by key.
+
+    In a conflict, the later key is reported.
+    """
     database = config.database
     groups = {f"database.groups[{at}].port": group.port for at, group in enumerate(database.groups)}
     found = {"database": {"database.port": database.port, **groups}}
@@ -44,7 +47,7 @@ _READ = {
 
 
 def _ports_of(section: str) -> Check:
-    """The check that compares one section's ports with those of the sections before it."""
+    """Return the check that compares one section's ports with those of the sections before it."""
 
     def find(context: Context) -> Iterator[Problem]:
         taken = {
@@ -61,7 +64,7 @@ def _ports_of(section: str) -> Check:
                 return
 
     before = list(_READ)[: list(_READ).index(section) + 1]
-    return Check(reads=("swarm.dataPathPort", *(key for one in before for key in _READ[one])), find=find)
+    return Check(reads=("swarm.dataPathPort", *(key for name in before for key in _READ[name])), find=find)
 
 
 def names(context: Context) -> Iterator[Problem]:
@@ -71,8 +74,8 @@ def names(context: Context) -> Iterator[Problem]:
     on = {name: service for name, service in config.services.items() if service.enabled}
     taken = {_dashed(name): f"{name}.enabled" for name, service in on.items() if not service.NAME}
     chosen = [_database_names(config)]
-    for section, one in on.items():
-        own = one.values(one.NAME) if one.NAME else {}
+    for section, service in on.items():
+        own = service.values(service.NAME) if service.NAME else {}
         chosen.append({f"{section}.{key}": name for key, name in own.items()})
     for called in chosen:
         for key, name in called.items():
@@ -86,7 +89,7 @@ def names(context: Context) -> Iterator[Problem]:
 
 
 def _dashed(section: str) -> str:
-    """The name of a section's swarm services: `load-balancer` for `loadBalancer`."""
+    """Return the name of a section's swarm services: `load-balancer` for `loadBalancer`."""
     return re.sub(r"(?=[A-Z])", "-", section).lower()
 
 
@@ -98,7 +101,12 @@ def _database_names(config: StackConfig) -> dict[str, str]:
 
 _NAMES = (
     *(f"{name}.enabled" for name in _SERVICES),
-    *(f"{name}.{key}" for name, one in _SERVICES.items() if one.NAME for key in one.values(one.NAME)),
+    *(
+        f"{name}.{key}"
+        for name, service in _SERVICES.items()
+        if service.NAME
+        for key in service.values(service.NAME)
+    ),
 )
 
 CHECKS: tuple[Check, ...] = (

@@ -35,7 +35,10 @@ def sizes(context: Context) -> Iterator[Problem]:
 
 
 def _nearest(size: int, offered: Sequence[int]) -> str:
-    nearest = [*[one for one in offered if one < size][-1:], *[one for one in offered if one > size][:1]]
+    nearest = [
+        *[offer for offer in offered if offer < size][-1:],
+        *[offer for offer in offered if offer > size][:1],
+    ]
     return f"the nearest: {' or '.join(map(str, nearest))}"
 
 

@@ -110,7 +110,7 @@ def own_name(context: Context) -> Iterator[Problem]:
         text = (
             f"covers {', '.join(has)}, but not the serverName {tls.server_name}: use a certificate that does"
         )
-    elif any(_ADDRESS.fullmatch(one) for one in has):
+    elif any(_ADDRESS.fullmatch(name) for name in has):
         return
     else:
         text = (

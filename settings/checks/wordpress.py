@@ -94,8 +94,8 @@ def database(context: Context) -> Iterator[Problem]:
     flavor = context.config.database.of_flavor
     if not site.enabled:
         return
-    taken = {one.name for one in context.config.database.databases}
-    taken |= {one.name for one in context.config.database.users}
+    taken = {database.name for database in context.config.database.databases}
+    taken |= {user.name for user in context.config.database.users}
     if not re.fullmatch(r"[A-Za-z0-9_]{1,64}", given) or given.lower() in grants.SYSTEM_DATABASES:
         text = "must hold letters, digits and _ only, and not be the server's own"
         yield Problem(key="wordpress.database", value=show(given), text=text)

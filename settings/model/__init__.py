@@ -64,14 +64,14 @@ class StackConfig(Section):
 
     @property
     def services(self) -> dict[str, Service]:
-        """All services besides the database, enabled or not, by section."""
+        """Return all services besides the database, enabled or not, by section."""
         fields = type(self).model_fields.items()
         found = {info.alias or name: getattr(self, name) for name, info in fields}
         return {name: section for name, section in found.items() if isinstance(section, Service)}
 
     @property
     def images(self) -> dict[str, str]:
-        """The image of each enabled service by key, the database's first."""
+        """Return the image of each enabled service by key, the database's first."""
         found = {"database.image": self.database.effective_image}
         for name, service in self.services.items():
             found |= {f"{name}.{key}": image for key, image in service.in_use(*service.IMAGES).items()}
@@ -127,92 +127,94 @@ class Settings:
     is_state_read: bool = False
 
     def lacks(self, resource_type: str) -> bool:
-        """Whether the state is known to have no resource of this type."""
-        return self.is_state_read and all(one["type"] != resource_type for one in self.deployed)
+        """Return whether the state is known to have no resource of this type."""
+        return self.is_state_read and all(resource["type"] != resource_type for resource in self.deployed)
 
     @property
     def first_name(self) -> str:
-        """The stack's name in its CAs, key file and ownership tags, which `pulumi stack rename` leaves."""
+        """Return the stack's name in its CAs, key file and ownership tags, which `pulumi stack rename`
+        leaves.
+        """
         return self.renamed_from or self.stack
 
     @property
     def cloud(self) -> Cloud:
-        """Section `cloud`."""
+        """Return the section `cloud`."""
         return self.config.cloud
 
     @property
     def host(self) -> Host:
-        """Section `host`."""
+        """Return the section `host`."""
         return self.config.host
 
     @property
     def swarm(self) -> Swarm:
-        """Section `swarm`."""
+        """Return the section `swarm`."""
         return self.config.swarm
 
     @property
     def network(self) -> Network:
-        """Section `network`."""
+        """Return the section `network`."""
         return self.config.network
 
     @property
     def database(self) -> Database:
-        """Section `database`."""
+        """Return the section `database`."""
         return self.config.database
 
     @property
     def etcd(self) -> Etcd:
-        """Section `etcd`."""
+        """Return the section `etcd`."""
         return self.config.etcd
 
     @property
     def load_balancer(self) -> LoadBalancer:
-        """Section `loadBalancer`."""
+        """Return the section `loadBalancer`."""
         return self.config.load_balancer
 
     @property
     def aerospike(self) -> Aerospike:
-        """Section `aerospike`."""
+        """Return the section `aerospike`."""
         return self.config.aerospike
 
     @property
     def wordpress(self) -> WordPress:
-        """Section `wordpress`."""
+        """Return the section `wordpress`."""
         return self.config.wordpress
 
     @property
     def consul(self) -> Consul:
-        """Section `consul`."""
+        """Return the section `consul`."""
         return self.config.consul
 
     @property
     def backup(self) -> Backup:
-        """Section `backup`."""
+        """Return the section `backup`."""
         return self.config.backup
 
     @property
     def monitoring(self) -> Monitoring:
-        """Section `monitoring`."""
+        """Return the section `monitoring`."""
         return self.config.monitoring
 
     @property
     def servers(self) -> tuple[Server, ...]:
-        """Each server with its defaults and overrides resolved, in order (`db-1` first)."""
+        """Return each server with its defaults and overrides resolved, in order (`db-1` first)."""
         return self.config.servers.expanded
 
     @property
     def managers(self) -> tuple[Server, ...]:
-        """The servers that are swarm managers: an odd number of them, the first ones."""
+        """Return the servers that are swarm managers: an odd number of them, the first ones."""
         return self.servers[: manager_count(self.config)]
 
     @property
     def workers(self) -> tuple[Server, ...]:
-        """The servers that are swarm workers."""
+        """Return the servers that are swarm workers."""
         return self.servers[manager_count(self.config) :]
 
     @cached_property
     def members(self) -> tuple[Member, ...]:
-        """The members of the database, in order. The first one performs the initial bootstrap."""
+        """Return the members of the database, in order. The first one performs the initial bootstrap."""
         by_name = {server.name: server for server in self.servers}
         names = iter(member_names(self.config))
         return tuple(
@@ -223,28 +225,30 @@ class Settings:
 
     @property
     def services(self) -> dict[str, Service]:
-        """The enabled services besides the database, by section."""
+        """Return the enabled services besides the database, by section."""
         return {name: service for name, service in self.config.services.items() if service.enabled}
 
     @property
     def voters(self) -> dict[str, list[str]]:
-        """For each further service with a quorum, the servers that vote in it."""
+        """Return, for each further service with a quorum, the servers that vote in it."""
         names = self.config.servers.names
-        return {name: [*names[: one.voters]] for name, one in self.services.items() if one.voters}
+        return {name: [*names[: service.voters]] for name, service in self.services.items() if service.voters}
 
     @property
     def images(self) -> tuple[str, ...]:
-        """The image of every service that is on, once each, the database's first."""
+        """Return the image of every service that is on, once each, the database's first."""
         return tuple(dict.fromkeys(self.config.images.values()))
 
     @property
     def buffer_pool_mb(self) -> int:
-        """InnoDB buffer pool of each member in MB, chosen or default."""
+        """Return the InnoDB buffer pool of each member in MB, chosen or default."""
         return buffer_pool_mb(self.config)
 
     @property
     def my_cnf(self) -> str:
-        """The members' option file: the user's text, its logs, and a binary log where something needs it."""
+        """Return the members' option file: the user's text, its logs, and a binary log where something needs
+        it.
+        """
         text = self.database.my_cnf + logs.server_options(self.database)
         is_replica = self.database.replicate_from is not None
         if not self.backup.enabled and not is_replica:
@@ -254,12 +258,12 @@ class Settings:
 
     @property
     def ssh_key_path(self) -> Path:
-        """The private key with which the servers are reached."""
+        """Return the private key with which the servers are reached."""
         return self.root / self.cloud.key_file_of(self.first_name, self.root)
 
     @property
     def init_scripts(self) -> tuple[Path, ...]:
-        """The init scripts in the order in which they run."""
+        """Return the init scripts in the order in which they run."""
         if self.database.init_scripts is None:
             return ()
         directory = self.root / self.database.init_scripts
@@ -267,39 +271,46 @@ class Settings:
 
 
 def manager_count(config: StackConfig) -> int:
-    """Number of swarm managers: as configured, or the largest odd number that the servers allow."""
+    """Return the number of swarm managers: as configured, or the largest odd number possible."""
     most = min(config.servers.count, MOST_MANAGERS)
     return config.swarm.managers or (most if most % 2 else most - 1)
 
 
 def member_count(config: StackConfig) -> int:
-    """Number of database members, without those of groups: as configured, or one on each server."""
+    """Return the number of database members, without groups: as configured, or one on each server."""
     return config.database.members or config.servers.count
 
 
 def member_services(config: StackConfig) -> list[tuple[str, int, list[str]]]:
-    """Service name, port and servers of each group of members. The name is empty in mode `ordered`."""
+    """Return the service name, port and servers of each group of members.
+
+    The name is empty in mode `ordered`.
+    """
     database = config.database
     first = [server.name for server in config.servers.expanded[: member_count(config)]]
     if database.mode == "ordered":
         return [("", database.port, first)]
-    groups = [(f"{database.cluster_name}-{one.name}", one.port, [*one.servers]) for one in database.groups]
+    groups = [
+        (f"{database.cluster_name}-{group.name}", group.port, [*group.servers]) for group in database.groups
+    ]
     return [(database.cluster_name, database.port, first), *groups]
 
 
 def member_names(config: StackConfig) -> tuple[str, ...]:
-    """Names of the members, in order: numbered, or in mode `homogeneous` by their servers."""
+    """Return the names of the members, in order: numbered, or in mode `homogeneous` by their servers."""
     if config.database.mode == "ordered":
         cluster = config.database.cluster_name
-        return tuple(f"{cluster}-{one.number}" for one in config.servers.expanded[: member_count(config)])
+        return tuple(
+            f"{cluster}-{server.number}" for server in config.servers.expanded[: member_count(config)]
+        )
     return tuple(
         f"{service}-{server}" for service, _, servers in member_services(config) for server in servers
     )
 
 
 def database_names(config: StackConfig) -> tuple[str, ...]:
-    """Every name by which the stack itself lets clients reach a member."""
-    servers = [one for server in config.servers.expanded for one in (server.name, server.fqdn)]
+    """Return every name by which the stack itself lets clients reach a member."""
+    servers = [name for server in config.servers.expanded for name in (server.name, server.fqdn)]
     services = [service for service, _, _ in member_services(config) if service] or member_names(config)
     others = [
         *([ALIAS] if config.load_balancer.enabled else []),
@@ -311,7 +322,7 @@ def database_names(config: StackConfig) -> tuple[str, ...]:
 
 
 def carriers(config: StackConfig) -> list[Carrier]:
-    """The servers that carry members of the database, those of groups included, in order."""
+    """Return the servers that carry members of the database, those of groups included, in order."""
     carried = Counter(name for _, _, servers in member_services(config) for name in set(servers))
     return [
         Carrier(server=server, members=carried[server.name])
@@ -321,7 +332,7 @@ def carriers(config: StackConfig) -> list[Carrier]:
 
 
 def monitoring_place(config: StackConfig) -> str:
-    """The server for Prometheus: as configured, or else one that is unlikely to be the writer's.
+    """Return the server for Prometheus: as configured, or else one that is unlikely to be the writer's.
 
     The first member starts as the writer. A rolling restart changes the writer last and moves the writes to
     the member that was changed first, so they alternate between the first two (components/galera/turns.py).
@@ -333,13 +344,13 @@ def monitoring_place(config: StackConfig) -> str:
 
 
 def smallest_memory_mb(servers: Iterable[Server]) -> int | None:
-    """Memory of the smallest of these servers in MB; None when none is known."""
+    """Return the memory of the smallest of these servers in MB; None when none is known."""
     known = [server.known_memory_mb for server in servers if server.known_memory_mb is not None]
     return min(known, default=None)
 
 
 def buffer_pool_mb(config: StackConfig, measured_mb: Mapping[str, int] | None = None) -> int:
-    """InnoDB buffer pool of each member in MB: as configured, or half of what the member may use.
+    """Return the InnoDB buffer pool of each member in MB: as configured, or half of what the member may use.
 
     Members on one server share its memory. measured_mb: that of existing servers, by their names.
     """

@@ -73,11 +73,11 @@ class Aerospike(Service):
     """Namespaces; by default one named `test`."""
 
     def containers(self, _servers: int) -> int:
-        """The nodes and the discovery agent."""
+        """Count the nodes and the discovery agent."""
         return self.replicas + 1
 
     def carriers(self, _servers: int) -> int:
-        """Only the nodes' servers: nodes are pinned, and the agent has no memory limit."""
+        """Count only the nodes' servers: nodes are pinned, and the agent has no memory limit."""
         return self.replicas
 
     @property
@@ -87,7 +87,7 @@ class Aerospike(Service):
 
     @property
     def effective_namespaces(self) -> tuple[AerospikeNamespace, ...]:
-        """The namespaces, chosen or the default one."""
+        """Return the namespaces, chosen or the default one."""
         default = AerospikeNamespace(name=DEFAULT_NAMESPACE)
         copies = min(default.replication_factor, self.replicas)
         return self.namespaces or (default.model_copy(update={"replication_factor": copies}),)

@@ -116,14 +116,14 @@ class Backup(Service):
     """
 
     def containers(self, servers: int) -> int:
-        """An agent and a restore test beside each member, and the repository servers."""
+        """Count an agent and a restore test beside each member, and the repository servers."""
         return 2 * servers + 1 + bool(self.restore_from and self.restore_from.kind == "directory")
 
     @property
     def times(self) -> tuple[str, str]:
-        """The schedules of backups and restore tests, expanded to numbers. Raises CronError."""
+        """Return the schedules of backups and restore tests, expanded to numbers. Raises CronError."""
         return expanded(self.schedule), expanded(self.verify)
 
     def server_options(self, user_text: str, buffer_pool_mb: int = 0) -> str:
-        """The options to append to the members' option file; empty if backups are disabled."""
+        """Return the options to append to the members' option file; empty if backups are disabled."""
         return binary_log.server_options(user_text, buffer_pool_mb) if self.enabled else ""

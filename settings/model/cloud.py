@@ -51,11 +51,11 @@ class Cloud(Section):
 
     @property
     def is_on_this_machine(self) -> bool:
-        """Whether the endpoint is the sandbox."""
+        """Return whether the endpoint is the sandbox."""
         return urlsplit(self.endpoint).hostname in LOOPBACK_HOSTS
 
     def key_file_of(self, stack: str, root: Path) -> str:
-        """The private SSH key's file, as configured or the stack's own.
+        """Return the private SSH key's file, as configured or the stack's own.
 
         RSA is the only kind that SoftLayer documents for its accounts.
         """

@@ -69,5 +69,5 @@ class Consul(Service):
 
     @property
     def voters(self) -> int:
-        """The Consul servers; the other agents have no vote."""
+        """Count the Consul servers; the other agents have no vote."""
         return self.servers

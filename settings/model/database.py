@@ -27,7 +27,7 @@ class DatabaseSchema(Section):
     """Drop the database and its data when it is removed from the configuration. Otherwise it is kept."""
 
     def effective_collation(self, flavor: flavors.Name = "mariadb") -> str:
-        """The collation, chosen or the flavor's default."""
+        """Return the collation, chosen or the flavor's default."""
         return self.collation or flavors.FLAVORS[flavor].collations[self.charset]
 
 
@@ -216,7 +216,7 @@ class Database(Section):
     """SST method. Leave it unset: each flavor supports only one."""
 
     def environment(self) -> dict[str, str]:
-        """Keys that end in my.cnf, as server.sh and flavor.sh in services/galera/server take them.
+        """Return the keys that end in my.cnf, as server.sh and flavor.sh in services/galera/server take them.
 
         The sizes are in `settings/sizing.py`.
         """
@@ -227,10 +227,10 @@ class Database(Section):
 
     @property
     def of_flavor(self) -> flavors.Flavor:
-        """The properties of the configured flavor."""
+        """Return the properties of the configured flavor."""
         return flavors.FLAVORS[self.flavor]
 
     @property
     def effective_image(self) -> str:
-        """The image, chosen or the flavor's default."""
+        """Return the image, chosen or the flavor's default."""
         return self.image or self.of_flavor.image

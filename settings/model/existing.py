@@ -60,7 +60,7 @@ class ExistingServer(Section):
 
     @property
     def jump(self) -> JumpHost | None:
-        """`jumpHost` in its parts; None without one, or if it is malformed."""
+        """Return `jumpHost` in its parts; None without one, or if it is malformed."""
         found = _JUMP_HOST.fullmatch(self.jump_host or "")
         if found is None:
             return None
@@ -68,7 +68,7 @@ class ExistingServer(Section):
 
     @property
     def pinned_host_key(self) -> str | None:
-        """`hostKey` as "<type> <base64>", also when it was pasted from `ssh-keyscan` or a `.pub` file."""
+        """Return `hostKey` as "<type> <base64>", also if pasted from `ssh-keyscan` or a `.pub` file."""
         found = re.findall(r"(?<!\S)((?:ssh|ecdsa)-\S+)\s+(AAAA[A-Za-z0-9+/]+=*)(?!\S)", self.host_key or "")
         found.sort(key=lambda key: key[0] == "ssh-rsa")  # which the command plugin cannot verify
         return " ".join(found[0]) if found else None

@@ -23,12 +23,12 @@ class DataDisk(Section):
     servers. `none` leaves Docker's data on the system disk."""
 
     def filesystem_on(self, os: str | None) -> Filesystem:
-        """The filesystem for a server with this operating system; `os` is None for a custom image."""
+        """Return the filesystem for a server with this operating system; `os` is None for a custom image."""
         return self.filesystem or ("btrfs" if has_btrfs(os) else "xfs")
 
 
 def has_btrfs(os: str | None) -> bool:
-    """Whether a system's kernel has btrfs, as far as its code tells."""
+    """Return whether a system's kernel has btrfs, as far as its code tells."""
     return os is None or os.partition("_")[0] not in catalogue.PRODUCTS_WITHOUT_BTRFS
 
 
@@ -103,15 +103,17 @@ class Host(Section):
     """Docker daemon labels, besides `dc` and `instance_type`."""
 
     def has_sources(self, port: int) -> bool:
-        """Whether `publicPorts` restricts a port to some networks."""
-        return any(one.port == port and one.sources for one in self.public_ports)
+        """Return whether `publicPorts` restricts a port to some networks."""
+        return any(entry.port == port and entry.sources for entry in self.public_ports)
 
     @property
     def engine_search_domains(self) -> tuple[str, ...]:
-        """The search domains that Docker's engine takes, for every container: it refuses an underscore."""
+        """Return the search domains that Docker's engine takes, for every container: it refuses an
+        underscore.
+        """
         return tuple(domain for domain in self.search_domains if "_" not in domain)
 
     @property
     def service_search_domains(self) -> tuple[str, ...]:
-        """The search domains to set on each service: all of them if the engine refuses any, else none."""
+        """Return the search domains to set on each service: all if the engine refuses any, else none."""
         return () if self.engine_search_domains == self.search_domains else self.search_domains

@@ -57,15 +57,15 @@ class LoadBalancer(Service):
 
     @property
     def address(self) -> str | None:
-        """The virtual IP, while the load balancers run."""
+        """Return the virtual IP, while the load balancers run."""
         return self.virtual_ip if self.enabled else None
 
     @property
     def ports(self) -> dict[PortName, int]:
-        """The number of each port."""
+        """Return the number of each port."""
         return {"writer": self.writer_port, "reader": self.reader_port, "stats": self.stats_port}
 
     @property
     def public_ports(self) -> tuple[int, ...]:
-        """The ports that answer on the public interface; none while it does not run."""
+        """Return the ports that answer on the public interface; none while it does not run."""
         return tuple(sorted({self.ports[name] for name in self.public})) if self.enabled else ()

@@ -131,8 +131,8 @@ class Monitoring(Service):
     def in_use(self, *fields: str) -> dict[str, Any]:
         """Omits Grafana's fields if it is disabled."""
         off = () if self.grafana.enabled else ("grafana_image", "grafana.port")
-        return super().in_use(*(one for one in fields if one not in off))
+        return super().in_use(*(field for field in fields if field not in off))
 
     def containers(self, servers: int) -> int:
-        """Two on each server, and Prometheus, mysqld_exporter, Alertmanager and Grafana."""
+        """Count two on each server, and Prometheus, mysqld_exporter, Alertmanager and Grafana."""
         return 2 * servers + 3 + self.grafana.enabled

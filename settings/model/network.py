@@ -32,5 +32,5 @@ class Network(Section):
 
     @property
     def gateway_address(self) -> str:
-        """The gateway, chosen or default."""
+        """Return the gateway, chosen or default."""
         return self.gateway or str(IPv4Network(self.subnet).network_address + 1)

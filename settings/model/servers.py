@@ -122,12 +122,12 @@ class Server:
 
     @property
     def fqdn(self) -> str:
-        """Name of the server within the account: there is at most one server of each."""
+        """Return the name of the server within the account: there is at most one server of each."""
         return f"{self.name}.{self.domain}" if self.domain else self.name
 
     @property
     def known_memory_mb(self) -> int | None:
-        """Memory in MB; None for a flavor whose size is not known here."""
+        """Return the memory in MB; None for a flavor whose size is not known here."""
         if self.flavor is None:
             return self.memory_mb
         flavor = catalogue.flavor(self.flavor)
@@ -245,28 +245,28 @@ class Servers(Section):
     _numbers: Mapping[str, int] = {}
 
     def numbered(self, numbers: Mapping[str, int]) -> "Servers":
-        """A copy in which the existing servers have these numbers, and are in their order."""
-        ordered = tuple(sorted(self.existing or (), key=lambda one: numbers[one.name]))
+        """Return a copy in which the existing servers have these numbers, and are in their order."""
+        ordered = tuple(sorted(self.existing or (), key=lambda server: numbers[server.name]))
         copy = self.model_copy(update={"existing": ordered, "count": len(ordered)})
         copy._numbers = numbers
         return copy
 
     @property
     def names(self) -> tuple[str, ...]:
-        """Host names without the domain, in order."""
+        """Return the host names without the domain, in order."""
         if self.existing:
-            return tuple(one.name for one in self.existing)
+            return tuple(server.name for server in self.existing)
         return tuple(f"{self.hostname_prefix}-{number}" for number in range(1, self.count + 1))
 
     @cached_property
     def expanded(self) -> tuple[Server, ...]:
-        """Each server with its defaults and overrides resolved, in order."""
+        """Return each server with its defaults and overrides resolved, in order."""
         if self.existing:
-            return tuple(self._listed(index, one) for index, one in enumerate(self.existing))
+            return tuple(self._listed(index, server) for index, server in enumerate(self.existing))
         return tuple(self._expand(index, name) for index, name in enumerate(self.names))
 
     def places(self, count: int) -> dict[str, str]:
-        """The datacenter of each server by its name, if there were `count` ordered servers."""
+        """Return the datacenter of each server by its name, if there were `count` ordered servers."""
         names = (f"{self.hostname_prefix}-{number}" for number in range(1, count + 1))
         servers = self.expanded if self.existing else map(self._expand, range(count), names)
         return {server.name: server.datacenter for server in servers}
@@ -317,7 +317,10 @@ class Servers(Section):
         )
 
     def _spread_group(self, index: int, own: ServerOverride) -> str | None:
-        """The server's placement group. It depends only on its own number, so other servers never move it."""
+        """Return the server's placement group.
+
+        It depends only on its own number, so other servers never move it.
+        """
         is_spread = self.spread if own.spread is None else own.spread
         placed = own.placement_group or self.placement_group or own.dedicated_host or self.dedicated_host
         if not is_spread or placed:

@@ -30,34 +30,34 @@ class Service(Section):
     """Run it."""
 
     def values(self, *fields: str) -> dict[str, Any]:
-        """The values of these fields, by the keys that users write."""
+        """Return the values of these fields, by the keys that users write."""
         return {
             ".".join(to_camel(part) for part in field.split(".")): attrgetter(field)(self) for field in fields
         }
 
     def in_use(self, *fields: str) -> dict[str, Any]:
-        """Like `values`, but empty while the service is disabled."""
+        """Return the same as `values`, but nothing while the service is disabled."""
         return self.values(*fields) if self.enabled else {}
 
     def containers(self, servers: int) -> int:
-        """The number of its containers on the overlay network in steady state."""
+        """Return the number of its containers on the overlay network in steady state."""
         return int(getattr(self, self.COUNT)) if self.COUNT else servers
 
     def carriers(self, servers: int) -> int:
-        """How many servers, counted from the first, may run one of its containers."""
+        """Return how many servers, counted from the first, may run one of its containers."""
         return min(self.containers(servers), servers)
 
     @property
     def voters(self) -> int:
-        """How many servers, counted from the first, vote in the service's own quorum."""
+        """Return how many servers, counted from the first, vote in the service's own quorum."""
         return 0
 
     @property
     def keepers(self) -> int:
-        """How many servers, counted from the first, hold a vote or a copy of its data."""
+        """Return how many servers, counted from the first, hold a vote or a copy of its data."""
         return self.voters
 
     @property
     def public_ports(self) -> tuple[int, ...]:
-        """The ports that answer on the public interface; none while it does not run."""
+        """Return the ports that answer on the public interface; none while it does not run."""
         return ()

@@ -53,7 +53,7 @@ class Uploads(Section):
 
     @property
     def public_url(self) -> str:
-        """Address under which browsers find the bucket, with its folder."""
+        """Return the address under which browsers find the bucket, with its folder."""
         bucket, slash, folder = self.s3_bucket.partition("/")
         own = f"https://{bucket}.s3.{self.s3_region}.amazonaws.com"
         if self.s3_endpoint is not None:
@@ -120,10 +120,10 @@ class WordPress(Service):
     """Storage for uploaded files."""
 
     def carriers(self, servers: int) -> int:
-        """Any server, since the swarm places the replicas."""
+        """Count every server, since the swarm places the replicas."""
         return servers
 
     @property
     def public_ports(self) -> tuple[int, ...]:
-        """The port, if it answers on the public interface."""
+        """Return the port, if it answers on the public interface."""
         return (self.port,) if self.enabled and self.public else ()

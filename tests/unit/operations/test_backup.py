@@ -113,14 +113,14 @@ def test_a_job_is_followed_over_a_lost_session_to_its_end(monkeypatch: pytest.Mo
         UnreachableError("gone"),
         says("0\ntwo\n2026-12-22 13:47:50 0 [Warning] Could not increase number of max_open_files\n\n"),
     )
-    agent.run("take", tell=lines.append)
+    agent.run("take", on_line=lines.append)
     assert lines == ["galera-2: one", "galera-2: two"]
 
 
 def test_a_failed_job_raises_its_last_output_line(monkeypatch: pytest.MonkeyPatch) -> None:
     agent = agent_with(monkeypatch, says(""), says("1\nthe volume is full\n"))
     with pytest.raises(OperationError, match="galera-2 failed: the volume is full"):
-        agent.run("take", tell=lambda _: None)
+        agent.run("take", on_line=lambda _: None)
 
 
 def test_one_failing_account_does_not_block_the_others(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -70,7 +70,9 @@ REFUSED: list[tuple[str, dict[str, Any], str, str]] = [
 )
 def test_what_cannot_work_is_refused_under_its_key(changes: dict[str, Any], key: str, words: str) -> None:
     found = [problem for problem in problems_of(spoil(ON | changes)) if problem.severity == "error"]
-    assert [problem.key for problem in found if words in problem.text] == [key], [str(one) for one in found]
+    assert [problem.key for problem in found if words in problem.text] == [key], [
+        str(problem) for problem in found
+    ]
 
 
 WARNED: list[tuple[str, dict[str, Any], str, str]] = [

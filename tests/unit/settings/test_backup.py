@@ -101,7 +101,7 @@ def test_an_endpoint_that_may_name_the_bucket_gets_a_warning(endpoint: str, word
     found = problems_of(
         spoil({**ON, **S3, "backup.to.endpoint": endpoint, "backup.to.prefix": "/production/"})
     )
-    assert [(one.severity, word in str(one)) for one, word in zip(found, words, strict=True)] == [
+    assert [(problem.severity, word in str(problem)) for problem, word in zip(found, words, strict=True)] == [
         ("warning", True)
     ] * len(words)
 
@@ -112,7 +112,7 @@ def test_an_endpoint_that_may_name_the_bucket_gets_a_warning(endpoint: str, word
 )
 def test_the_redo_log_outlasts_a_repository_that_stalls(user: str, pool: int, size: str | None) -> None:
     options = my_cnf.read(Backup(enabled=True).server_options(f"[mysqld]\n{user}\n", pool))[0]
-    assert {one.name: one.value for one in options}.get("innodb_log_file_size") == size
+    assert {option.name: option.value for option in options}.get("innodb_log_file_size") == size
 
 
 def test_a_store_on_a_members_server_gets_a_warning() -> None:

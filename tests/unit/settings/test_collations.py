@@ -19,7 +19,9 @@ def test_mariadb_has_as_many_as_it_lists(version: collations.Version, count: int
 
 
 def test_mysql_has_as_many_as_it_lists() -> None:
-    assert sum(len(collations.of_mysql(one)) for one in (*charsets.DEFAULT_COLLATIONS, "gb18030")) == 286
+    assert (
+        sum(len(collations.of_mysql(charset)) for charset in (*charsets.DEFAULT_COLLATIONS, "gb18030")) == 286
+    )
 
 
 @pytest.mark.parametrize("version", [(10, 6, 1), MARIADB_10_11])

@@ -41,7 +41,7 @@ def test_consul_advances_by_two_series_at_most(running: str, wanted: str, remedy
             service(tag, image=f"consul:{tag}@sha256:0"),
         ]
     settings = sound(spoil({"consul.enabled": True, "consul.image": f"consul:{wanted}"}))
-    found = [one.remedy[: len(remedy)] for one in losses(replace(settings, deployed=state))]
+    found = [loss.remedy[: len(remedy)] for loss in losses(replace(settings, deployed=state))]
     assert found == ([remedy] if remedy else [])
 
 
@@ -53,4 +53,4 @@ def test_only_a_lower_retention_is_a_loss(keep: str) -> None:
         service("backup-1", env={"BACKUP_KEEP": keep}),
     ]
     found = losses(replace(sound(spoil({"backup.enabled": True})), deployed=state))
-    assert [one.text for one in found] == ["backup.keep.daily 7 instead of 9 deletes older backups"]
+    assert [loss.text for loss in found] == ["backup.keep.daily 7 instead of 9 deletes older backups"]

@@ -119,7 +119,7 @@ def test_no_segments(raw: dict[str, Any]) -> None:
     ],
 )
 def test_a_datacenter_with_half_of_a_quorum_is_warned_of(raw: dict[str, Any], key: str, words: str) -> None:
-    (warning,) = [one for one in sound(raw).warnings if "no majority" in one.text]
+    (warning,) = [warning for warning in sound(raw).warnings if "no majority" in warning.text]
     assert warning.key == key
     assert words in warning.text
 
@@ -134,4 +134,4 @@ def test_a_datacenter_with_half_of_a_quorum_is_warned_of(raw: dict[str, Any], ke
     ],
 )
 def test_one_datacenter_or_an_even_spread_is_not_warned_of(raw: dict[str, Any]) -> None:
-    assert [one for one in sound(raw).warnings if "datacenter" in one.text] == []
+    assert [warning for warning in sound(raw).warnings if "datacenter" in warning.text] == []

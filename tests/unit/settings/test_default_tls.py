@@ -44,7 +44,7 @@ def chosen(changes: dict[str, Any], runs: MemberTls | None) -> tuple[str, str]:
 def test_a_new_stack_gets_tls_where_possible(changes: dict[str, Any], clients: str, members: str) -> None:
     """Without any warning, whatever the option file was written for."""
     assert chosen(changes, None) == (clients, members)
-    assert not [one for one in problems_of(spoil(changes)) if "tls" in str(one)]
+    assert not [problem for problem in problems_of(spoil(changes)) if "tls" in str(problem)]
     assert sound(spoil(changes)).note == ""
 
 
@@ -145,6 +145,8 @@ def test_what_members_run_is_in_the_state(state: list[dict[str, Any]], runs: Mem
 def test_going_from_required_to_none_in_one_step_is_refused() -> None:
     runs = MemberTls(clients="required", members="none")
     problems = problems_of(spoil({"database.tls.clients": "none"}), tls=runs)
-    assert ["set it to optional first" in one.text for one in problems if one.severity == "error"] == [True]
+    assert [
+        "set it to optional first" in problem.text for problem in problems if problem.severity == "error"
+    ] == [True]
     assert chosen({}, runs) == ("required", "none"), "also when the key is taken out"
     assert chosen({"database.tls.clients": "optional"}, runs) == ("optional", "none")

@@ -51,7 +51,9 @@ def ask(monkeypatch: pytest.MonkeyPatch) -> Any:
 
 def test_the_images_of_an_old_stack(ask: Any) -> None:
     """Among whatever else is there, and where the servers' keys are secrets."""
-    state = {one["urn"]: {"type": one["type"], "outputs": one["outputs"]} for one in STATE}
+    state = {
+        resource["urn"]: {"type": resource["type"], "outputs": resource["outputs"]} for resource in STATE
+    }
     state["urn:pulumi:dev::galera-swarm::x:y:Z::database-image"] = {
         "type": "x:y:Z",
         "outputs": {"image": "no"},

@@ -156,7 +156,7 @@ def deployed(config: Mapping[str, Any], root: Path) -> FakeEngine:
     """The whole stack of `Pulumi.dev-full.yaml` with other keys; None takes one out."""
     whole = merged(merged(read(FULL), REACHING), config)
     sections = {
-        name: {key: one for key, one in keys.items() if one is not None} for name, keys in whole.items()
+        name: {key: value for key, value in keys.items() if value is not None} for name, keys in whole.items()
     }
     settings = parse(sections, "dev", root)
     assert isinstance(settings, Settings), "\n".join(map(str, settings))
@@ -165,7 +165,11 @@ def deployed(config: Mapping[str, Any], root: Path) -> FakeEngine:
 
 def objects(engine: FakeEngine) -> dict[str, dict[str, Any]]:
     """What Docker is given, by resource."""
-    return {urn: one.plain for urn, one in engine.registered.items() if one.type.startswith("docker:")}
+    return {
+        urn: resource.plain
+        for urn, resource in engine.registered.items()
+        if resource.type.startswith("docker:")
+    }
 
 
 def keys_in(config: Any, above: str = "") -> Iterator[str]:
@@ -189,7 +193,7 @@ def optional_keys() -> set[str]:
 
 
 def test_every_optional_key_is_in_one_of_the_tables() -> None:
-    tried, elsewhere = set(keys_in(REACHING)), {key for one in ELSEWHERE for key in keys_in(one)}
+    tried, elsewhere = set(keys_in(REACHING)), {key for config in ELSEWHERE for key in keys_in(config)}
     known = tried | set(APART) | elsewhere
     assert optional_keys() - known == set(), (
         "try it in REACHING, or show in ELSEWHERE that it reaches nothing"

@@ -50,10 +50,12 @@ def test_an_upgrade_may_not_skip_a_required_release(runs: str, wanted: str, firs
     name = "quay.io/coreos/etcd:"
     changes = spoil({**ON, "etcd.image": name + wanted})
     found = [
-        one for one in problems_of(changes, images={"etcd.image": name + runs}) if one.severity == "error"
+        problem
+        for problem in problems_of(changes, images={"etcd.image": name + runs})
+        if problem.severity == "error"
     ]
-    assert [one.key for one in found] == (["etcd.image"] if first else [])
-    assert all(f"set {name}{first} first" in one.text for one in found)
+    assert [problem.key for problem in found] == (["etcd.image"] if first else [])
+    assert all(f"set {name}{first} first" in problem.text for problem in found)
 
 
 def test_ports_servers_and_steps_matter_only_while_it_is_on() -> None:

@@ -28,7 +28,7 @@ FIRST = "servers.existing[0]"
 def test_the_list_alone_is_a_whole_configuration() -> None:
     settings = sound(spoil({"network.subnet": "10.200.0.0/24"}, LISTED))
     assert settings.warnings == ()
-    assert [(one.name, one.server.fqdn) for one in settings.members] == [
+    assert [(member.name, member.server.fqdn) for member in settings.members] == [
         (f"galera-{n}", f"db-{n}") for n in (1, 2, 3)
     ]
     assert len(settings.managers) == 3
@@ -71,7 +71,7 @@ def test_the_list_alone_is_a_whole_configuration() -> None:
     ],
 )
 def test_one_mistake_is_one_message(changes: dict[str, Any], key: str, words: str) -> None:
-    (problem,) = [one for one in problems_of(spoil(changes, LISTED)) if one.severity == "error"]
+    (problem,) = [problem for problem in problems_of(spoil(changes, LISTED)) if problem.severity == "error"]
     assert problem.key == key
     assert words in problem.text
     assert "geheim" not in str(problem)

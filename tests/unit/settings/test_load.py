@@ -104,7 +104,7 @@ def test_warnings_are_logged_and_stop_nothing(tmp_path: Path, monkeypatch: pytes
     hand_over(spoil({"servers.count": 2}))
     assert len(load("dev", root=tmp_path).servers) == 2
     # More warnings appear over time, as release series reach end-of-life.
-    assert len([one for one in logged if one.startswith("galera-swarm:servers.count = 2: ")]) == 1
+    assert len([line for line in logged if line.startswith("galera-swarm:servers.count = 2: ")]) == 1
 
 
 def test_reading_the_settings_loads_no_client_of_a_cloud() -> None:

@@ -45,7 +45,7 @@ test_what_cannot_work_is_refused = each_refused(
 )
 def test_percona_lacks_some_keys(key: str, value: Any) -> None:
     found = problems_of(spoil({**PERCONA, "loadBalancer.enabled": True, key: value}))
-    assert [one.key for one in found if "needs database.flavor mariadb" in one.text] == [key]
+    assert [problem.key for problem in found if "needs database.flavor mariadb" in problem.text] == [key]
 
 
 @pytest.mark.parametrize(
@@ -67,7 +67,9 @@ def test_percona_lacks_some_keys(key: str, value: Any) -> None:
 )
 def test_a_host_that_clients_cannot_match_is_a_warning(host: str, more: dict[str, Any], words: str) -> None:
     warnings = sound(spoil({f"{USER}.host": host, **more})).warnings
-    assert [(one.key, words in one.text) for one in warnings] == [(f"{USER}.host", True)] * bool(words)
+    assert [(warning.key, words in warning.text) for warning in warnings] == [(f"{USER}.host", True)] * bool(
+        words
+    )
 
 
 @pytest.mark.parametrize(
@@ -89,7 +91,7 @@ def test_a_host_that_clients_cannot_match_is_a_warning(host: str, more: dict[str
 def test_the_users_own_options_count(changes: dict[str, Any], option: str, value: str | None) -> None:
     options, faults = my_cnf.read(sound(spoil(changes)).my_cnf)
     assert faults == []
-    assert {one.name.replace("-", "_"): one.value for one in options}.get(option) == value
+    assert {entry.name.replace("-", "_"): entry.value for entry in options}.get(option) == value
 
 
 def test_a_stack_without_logs_keeps_its_option_file() -> None:
@@ -101,4 +103,4 @@ def test_a_stack_without_logs_keeps_its_option_file() -> None:
 )
 def test_client_addresses_with_an_unfixed_header_parser_are_a_warning(tag: str, warns: bool) -> None:
     found = problems_of(spoil(PASSED_ON | {"database.image": f"mariadb:{tag}"}))
-    assert any("MDEV-39564" in one.text for one in found) == warns
+    assert any("MDEV-39564" in problem.text for problem in found) == warns

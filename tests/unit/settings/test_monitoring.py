@@ -106,7 +106,7 @@ def test_the_writer_alternates_between_two_members() -> None:
     view, places = [0, 1, 2], set()
     for _ in range(9):
         for turn in turns(3, view[0]):
-            view = [one for one in view if one not in turn] + turn
+            view = [name for name in view if name not in turn] + turn
         places.add(view[0])
     assert places == {0, 1}
 

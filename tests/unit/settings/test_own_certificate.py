@@ -22,7 +22,7 @@ def refusal(names: str = "", addresses: str = "", **further: str) -> str:
     certificate = signed(KEY, of, authority_certificate=AUTHORITY, authority_key=KEY, **LIFE)
     tls = {"clients": "optional", "certificate": certificate, "key": KEY, **further}
     found = problems_of(spoil({"database.tls": tls, "servers.domain": "shop.example"}), today=NOW.date())
-    return "".join(one.text for one in found if one.key == "database.tls.certificate")
+    return "".join(problem.text for problem in found if problem.key == "database.tls.certificate")
 
 
 @pytest.mark.parametrize(
@@ -64,4 +64,4 @@ def test_one_for_another_server_is_refused(given: dict[str, str], words: str) ->
 
 def test_a_name_without_a_certificate_is_refused() -> None:
     found = problems_of(spoil({"database.tls.serverName": "sql.example"}))
-    assert [one.key for one in found if one.severity != "warning"] == ["database.tls.serverName"]
+    assert [problem.key for problem in found if problem.severity != "warning"] == ["database.tls.serverName"]

@@ -27,7 +27,7 @@ GRANT = "database.users[0].grants[0]"
 )
 def test_a_risky_grant_gets_a_warning_with_its_fix(grant: dict[str, Any], fix: str) -> None:
     warnings = sound(spoil({GRANT: {"on": "shop.*", **grant}})).warnings
-    assert [fix in one.text for one in warnings] == ([True] if fix else [])
+    assert [fix in warning.text for warning in warnings] == ([True] if fix else [])
 
 
 @pytest.mark.parametrize(
@@ -35,7 +35,7 @@ def test_a_risky_grant_gets_a_warning_with_its_fix(grant: dict[str, Any], fix: s
 )
 def test_the_examples_have_the_tested_list(name: str) -> None:
     listed = re.findall(r"privileges:\s+\[([^]]*)", (Path(__file__).parents[3] / name).read_text())
-    assert tuple(one.strip() for one in listed[0].split(",")) == grants.OF_APPLICATION
+    assert tuple(privilege.strip() for privilege in listed[0].split(",")) == grants.OF_APPLICATION
 
 
 def account(privilege: str, name: str = "wordpress-sql-wordpress-any") -> dict[str, Any]:
@@ -65,4 +65,4 @@ def test_a_running_site_loses_no_privilege_unasked(
     raw = spoil({**SITE, "wordpress.privileges": written})
     settings = sound(raw, privileges=site_privileges.deployed(state))
     assert settings.wordpress.privileges == expected
-    assert [one.key for one in settings.warnings] == ["wordpress.privileges"] * ("ALL" in expected)
+    assert [warning.key for warning in settings.warnings] == ["wordpress.privileges"] * ("ALL" in expected)

@@ -30,4 +30,6 @@ BALANCER = {"loadBalancer.enabled": True}
 )
 def test_public_ports(entries: list[dict[str, Any]], more: dict[str, Any], expected: list[str]) -> None:
     found = problems_of(spoil({"host.publicPorts": entries, **more}))
-    assert [f"{one.severity} {one.key.removeprefix('host.publicPorts')}" for one in found] == expected
+    assert [
+        f"{problem.severity} {problem.key.removeprefix('host.publicPorts')}" for problem in found
+    ] == expected

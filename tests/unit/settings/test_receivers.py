@@ -55,7 +55,9 @@ def test_pagerduty_takes_a_key_or_its_url(given: str, host: str) -> None:
 def reported(alerts: dict[str, str], **monitoring: str) -> list[tuple[str, str, str]]:
     found = problems_of(spoil({"monitoring": {"enabled": True, "alerts": alerts, **monitoring}}))
     assert "hush" not in str(found)
-    return [(one.key.removeprefix("monitoring.alerts."), one.severity, one.text) for one in found]
+    return [
+        (problem.key.removeprefix("monitoring.alerts."), problem.severity, problem.text) for problem in found
+    ]
 
 
 def test_all_receivers_go_together() -> None:

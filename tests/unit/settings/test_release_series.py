@@ -85,8 +85,12 @@ def test_every_upgrade_path_ends_at_a_maintained_series() -> None:
 
 def test_every_product_is_known_under_the_key_of_its_image() -> None:
     config = StackConfig()
-    everything = {name: one.model_copy(update={"enabled": True}) for name, one in config.services.items()}
-    images = config.model_copy(update={to_snake(name): one for name, one in everything.items()}).images
+    everything = {
+        name: service.model_copy(update={"enabled": True}) for name, service in config.services.items()
+    }
+    images = config.model_copy(
+        update={to_snake(name): service for name, service in everything.items()}
+    ).images
     found = {key: known[0].key for key, image in images.items() if (known := release_series.runs(image))}
     assert found == {key: key for key in found}
     assert {product.key for product in release_series.PRODUCTS.values()} == set(found)

@@ -32,8 +32,8 @@ ON = {f"{KEY}.host": "10.0.0.5", f"{KEY}.user": "migrate", f"{KEY}.password": "a
     ],
 )
 def test_refused(changes: dict[str, Any], key: str, words: str) -> None:
-    errors = [one for one in problems_of(spoil(ON | changes)) if one.severity == "error"]
-    assert [one.key for one in errors if words in one.text] == [key]
+    errors = [problem for problem in problems_of(spoil(ON | changes)) if problem.severity == "error"]
+    assert [error.key for error in errors if words in error.text] == [key]
 
 
 @pytest.mark.parametrize("host", ["10.0.0.5", ["10.0.0.5"]])

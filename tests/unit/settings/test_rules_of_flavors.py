@@ -108,7 +108,7 @@ REFUSED: list[tuple[str, dict[str, Any], str, str]] = [
 def test_a_mistake_is_refused(tmp_path: Path, changes: dict[str, Any], key: str, words: str) -> None:
     found = problems_of(spoil(PERCONA | changes), tmp_path)
     errors = [(problem.key, problem.text) for problem in found if problem.severity == "error"]
-    assert [one for one, _ in errors] == [key], errors
+    assert [error_key for error_key, _ in errors] == [key], errors
     assert words in errors[0][1]
 
 

@@ -198,10 +198,10 @@ def test_a_public_port_gets_a_warning() -> None:
 )
 def test_a_site_open_to_the_world_gets_a_warning(changes: dict[str, Any], words: str) -> None:
     found = problems_of(spoil({**SITE, "wordpress.public": True, **changes}))
-    (warning,) = [one for one in found if one.key == "wordpress.public"]
+    (warning,) = [problem for problem in found if problem.key == "wordpress.public"]
     assert warning.severity == "warning"
     assert words in warning.text
-    assert not [one for one in found if one.severity == "error"]
+    assert not [problem for problem in found if problem.severity == "error"]
 
 
 def test_start_empty_gets_a_warning() -> None:

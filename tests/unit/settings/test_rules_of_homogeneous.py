@@ -113,7 +113,9 @@ def test_a_groups_port_is_no_other_services(on: dict[str, Any], key: str, tmp_pa
 
 def test_members_are_called_by_their_servers() -> None:
     settings = sound(spoil({**EQUAL, "database.groups": [GROUP]}))
-    assert [(one.name, one.server.name, one.service, one.port) for one in settings.members] == [
+    assert [
+        (member.name, member.server.name, member.service, member.port) for member in settings.members
+    ] == [
         ("galera-db-1", "db-1", "galera", 3306),
         ("galera-db-2", "db-2", "galera", 3306),
         ("galera-db-3", "db-3", "galera", 3306),
@@ -124,12 +126,12 @@ def test_members_are_called_by_their_servers() -> None:
 
 def test_one_member_stands_alone_without_etcd() -> None:
     changes = {"database.mode": "homogeneous", "database.members": 1}
-    assert [one for one in problems_of(spoil(changes)) if one.severity == "error"] == []
+    assert [problem for problem in problems_of(spoil(changes)) if problem.severity == "error"] == []
 
 
 def test_names_that_get_too_long() -> None:
     changes = {**EQUAL, "database.clusterName": "c" * 32, "servers.hostnamePrefix": "h" * 32}
-    found = [one.key for one in problems_of(spoil(changes)) if one.severity == "error"]
+    found = [problem.key for problem in problems_of(spoil(changes)) if problem.severity == "error"]
     assert "database.clusterName" in found
 
 
@@ -201,5 +203,5 @@ def test_every_member_has_a_vote(members: int, servers: list[str], is_even: bool
     group = {"name": "more", "servers": servers}
     changes = {**EQUAL, "servers.count": 4, "database.members": members, "database.groups": [group]}
     warnings = sound(spoil({**changes, "database.maxConnections": 50})).warnings
-    assert [one.key for one in warnings] == (["database.groups"] if is_even else [])
-    assert all("quorum" in one.text for one in warnings)
+    assert [warning.key for warning in warnings] == (["database.groups"] if is_even else [])
+    assert all("quorum" in warning.text for warning in warnings)

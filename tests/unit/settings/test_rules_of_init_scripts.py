@@ -74,10 +74,14 @@ def reported(root: Path, name: str, text: bytes, **changes: object) -> list[str]
     return [f"{problem.severity}: {problem}" for problem in found]
 
 
-@pytest.mark.parametrize(("name", "text", "words"), [one[1:] for one in FILES], ids=[one[0] for one in FILES])
+@pytest.mark.parametrize(
+    ("name", "text", "words"), [file[1:] for file in FILES], ids=[file[0] for file in FILES]
+)
 def test_each_file_is_taken_or_refused_by_name(tmp_path: Path, name: str, text: bytes, words: str) -> None:
     found = reported(tmp_path, name, text)
-    assert [one.startswith("error: ") and words in one for one in found] == ([True] if words else []), found
+    assert [problem.startswith("error: ") and words in problem for problem in found] == (
+        [True] if words else []
+    ), found
 
 
 def test_a_directory_among_them_is_refused(tmp_path: Path) -> None:
@@ -145,13 +149,14 @@ HOMELESS: list[tuple[str, bool]] = [
 
 @pytest.mark.parametrize(("text", "is_homeless"), HOMELESS)
 def test_tables_without_a_database_need_one_declared(tmp_path: Path, text: str, is_homeless: bool) -> None:
-    one = {"database.databases": [{"name": "shop"}], "database.users": MISSING}
-    assert reported(tmp_path, "10.sql", text.encode(), **one) == []
+    one_database = {"database.databases": [{"name": "shop"}], "database.users": MISSING}
+    assert reported(tmp_path, "10.sql", text.encode(), **one_database) == []
     for changes, remedy in (({}, "USE shop;"), ({"database.databases": []}, "database.databases")):
         found = reported(tmp_path, "10.sql", text.encode(), **changes)
         assert len(found) == int(is_homeless), found
         assert all(
-            one.startswith("error: ") and "names no database" in one and remedy in one for one in found
+            problem.startswith("error: ") and "names no database" in problem and remedy in problem
+            for problem in found
         )
 
 
@@ -184,4 +189,7 @@ def test_another_character_set_than_the_declared_one_is_reported(
     text = b"SET @a = '%s';\n" % (b"1" * 1000) * 2200 + statement.encode() + b"\n"
     found = reported(tmp_path, "10.sql", gzip.compress(text, 1) if packed else text)
     assert len(found) == int(bool(other)), found
-    assert all(one.startswith("warning: ") and other in one and "utf8mb4_general_ci" in one for one in found)
+    assert all(
+        problem.startswith("warning: ") and other in problem and "utf8mb4_general_ci" in problem
+        for problem in found
+    )

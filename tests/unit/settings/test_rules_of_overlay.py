@@ -68,7 +68,7 @@ def test_everything_at_once_on_a_small_subnet_is_one_problem_with_the_whole_sum(
         "3 for network, gateway and broadcast; it must be a /27 or larger"
     )
     found = problems_of(spoil({"network.subnet": "172.16.100.0/28"}, FULL), tmp_path)
-    assert [(one.key, one.value, one.text) for one in found] == [
+    assert [(problem.key, problem.value, problem.text) for problem in found] == [
         ("network.subnet", '"172.16.100.0/28"', words)
     ]
 
@@ -81,8 +81,8 @@ def test_room_for_all_but_their_replacements_is_a_warning(
     if severity == "error":
         assert_refused(changes, "network.subnet", "must be a /27", tmp_path)
     else:
-        found = [one for one in sound(spoil(changes)).warnings if one.key == "network.subnet"]
-        assert [one.severity for one in found] == ["warning"]
+        found = [warning for warning in sound(spoil(changes)).warnings if warning.key == "network.subnet"]
+        assert [problem.severity for problem in found] == ["warning"]
         assert "should be a /27" in found[0].text
 
 

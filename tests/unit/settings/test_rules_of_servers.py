@@ -270,7 +270,9 @@ def test_a_system_that_is_sold_no_more_is_named_before_an_order(
 ) -> None:
     raw = spoil({"servers.overrides.db-2.os": code})
     found = {
-        one.severity: one.text for one in problems_of(raw, today=today, images=images) if "os" in one.key
+        problem.severity: problem.text
+        for problem in problems_of(raw, today=today, images=images)
+        if "os" in problem.key
     }
     assert [*found] == ([severity] if severity else [])
     assert all("use DEBIAN_13_64" in text for text in found.values())
@@ -294,6 +296,8 @@ def test_whatever_replaces_a_system_is_sold_itself() -> None:
     ],
 )
 def test_what_the_cloud_is_phasing_out_is_a_warning(changes: dict[str, str], words: str) -> None:
-    (problem,) = [one for one in problems_of(spoil(changes), today=date(2026, 12, 1)) if one.key in changes]
+    (problem,) = [
+        problem for problem in problems_of(spoil(changes), today=date(2026, 12, 1)) if problem.key in changes
+    ]
     assert problem.severity == "warning"
     assert words in problem.text

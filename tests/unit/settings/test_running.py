@@ -150,9 +150,9 @@ def test_the_names_that_states_have_are_found() -> None:
 def test_prometheus_is_found_where_it_runs() -> None:
     """Among the other services, those beside it too."""
     placed = [service(name, "prom/prometheus") for name in ("monitoring-alerts", "monitoring", "etcd-1")]
-    for number, one in enumerate(placed, 1):
+    for number, resource in enumerate(placed, 1):
         rules = {"constraints": [f"node.labels.galera-swarm.server==db-{number}"]}
-        one["outputs"]["taskSpec"]["placement"] = rules
+        resource["outputs"]["taskSpec"]["placement"] = rules
     assert running.prometheus_server([*STATE, *placed]) == "db-2"
     assert running.prometheus_server([*STATE, placed[0], {**placed[1], "delete": True}]) is None
     assert running.prometheus_server(STATE) is None

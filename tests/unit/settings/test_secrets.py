@@ -27,16 +27,18 @@ def holding(path: list[Any], value: Any) -> Any:
 def test_plain_text_is_refused_for_a_new_stack_and_a_warning_for_a_deployed_one(path: list[Any]) -> None:
     def found(**facts: Any) -> list[tuple[str, str]]:
         context = Context(config=holding(path, "hidden"), stack="prod", root=Path(), **facts)
-        return [(one.key, one.severity) for one in open_secrets(context)]
+        return [(problem.key, problem.severity) for problem in open_secrets(context)]
 
     assert found(secret_keys=(), running={}) == [(join(path), "error")]
     assert found(secret_keys=(), running=DEPLOYED) == [(join(path), "warning")]
     assert found(secret_keys=[join(path)]) == []
 
 
-@pytest.mark.parametrize("path", [one for one in SECRETS if one[0] != "cloud"], ids=join)
+@pytest.mark.parametrize("path", [row for row in SECRETS if row[0] != "cloud"], ids=join)
 def test_a_preview_names_a_changed_secret_without_its_value(path: list[Any]) -> None:
-    records = [changes.record(holding(path, one).model_dump(by_alias=True), ()) for one in ("old", "new")]
+    records = [
+        changes.record(holding(path, secret).model_dump(by_alias=True), ()) for secret in ("old", "new")
+    ]
     assert changes.differences(*records) == [f"{join(path)}: [secret] → [secret]"]
 
 
@@ -56,13 +58,15 @@ def test_a_new_stack_cannot_have_stored_its_backup_password(tmp_path: Path) -> N
     }
     raw = spoil({"backup": {"enabled": True, "passwordStored": True, "to": to}})
     assert "backup.passwordStored" in [
-        one.key for one in parse(raw, "staging", tmp_path, images={}, extra_checks=[UNSEEN_PASSWORD])
+        problem.key for problem in parse(raw, "staging", tmp_path, images={}, extra_checks=[UNSEEN_PASSWORD])
     ]
     assert isinstance(parse(raw, "prod", tmp_path, images=DEPLOYED, extra_checks=[UNSEEN_PASSWORD]), Settings)
     assert isinstance(parse(raw, "prod", tmp_path, images={}), Settings), "`check` without the state"
 
 
 def test_a_preview_shows_where_a_long_text_changes() -> None:
-    records = [changes.record({"myCnf": "# note\n" * 99 + f"wait_timeout={one}"}, ()) for one in (1, 2)]
+    records = [
+        changes.record({"myCnf": "# note\n" * 99 + f"wait_timeout={seconds}"}, ()) for seconds in (1, 2)
+    ]
     (line,) = changes.differences(*records)
     assert ("wait_timeout=1" in line, "wait_timeout=2" in line, len(line) < 120) == (True, True, True)

@@ -39,15 +39,15 @@ PORTS: list[tuple[str, dict[str, Any]]] = [
 
 
 @pytest.mark.parametrize(
-    ("one", "other"),
+    ("first", "other"),
     [*itertools.pairwise(PORTS), *((PORTS[0], port) for port in PORTS[2:])],
     ids=lambda port: port[0].replace(".", "-"),
 )
 def test_no_two_have_one_port(
-    one: tuple[str, dict[str, Any]], other: tuple[str, dict[str, Any]], tmp_path: Path
+    first: tuple[str, dict[str, Any]], other: tuple[str, dict[str, Any]], tmp_path: Path
 ) -> None:
-    changes = {**one[1], **other[1], one[0]: 15000, other[0]: 15000}
-    assert_refused(changes, other[0], f"is the port of {one[0]}", tmp_path)
+    changes = {**first[1], **other[1], first[0]: 15000, other[0]: 15000}
+    assert_refused(changes, other[0], f"is the port of {first[0]}", tmp_path)
 
 
 @pytest.mark.parametrize("key", [port[0] for port in PORTS])
