@@ -66,7 +66,7 @@ def write_marker(agent: Agent) -> Marker:
 
 
 def agreement(agent: Agent) -> dict[str, bool]:
-    """For each other member that can be compared now, whether it gives a transaction the same GTID."""
+    """Return, for each other member that is comparable now, whether it gives a transaction the same GTID."""
     starts, found = [], {}
     for other in agent.cluster.others():
         with suppress(SqlError):
@@ -102,7 +102,7 @@ def _agrees(agent: Agent, other: Client, name: str, offset: int, marker: Marker)
 
 
 def files_between(agent: Agent, other: Client, domain: int, after: int, until: int) -> Iterator[binlog.Bytes]:
-    """Another member's log files around these transactions, newest first, as far back as it has them.
+    """Yield another member's log files around these transactions, newest first, as far back as it has them.
 
     Its log is rotated first, so that the next call does not have to fetch the same transactions again.
     """

@@ -64,7 +64,7 @@ def volume_for_restore(config: Config) -> Iterator[None]:
 
 @contextmanager
 def scratch_directory(config: Config) -> Iterator[Path]:
-    """A directory in the volume for the block. The prover removes it if this process is killed."""
+    """Yield a directory in the volume for the block. The prover removes it if this process is killed."""
     name = new_id()
     draft, directory = _tests(config) / f".{name}", _tests(config) / name
     draft.mkdir(parents=True)

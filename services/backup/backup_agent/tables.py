@@ -66,12 +66,12 @@ class Comparison:
 
     @cached_property
     def omission(self) -> str:
-        """What was not compared; empty if everything was."""
+        """Return what was not compared; empty if everything was."""
         parts = {
             "unreadable, too slow or changed by DDL": self.skipped,
             "over 4 GiB or backed up by 0.2.0, counted": self.counted,
         }
-        if not (details := "; ".join(f"{why}: {_some(one)}" for why, one in parts.items() if one)):
+        if not (details := "; ".join(f"{why}: {_some(names)}" for why, names in parts.items() if names)):
             return ""
         return (
             f"only {self.compared - len(self.counted)} of {self.compared + len(self.skipped)} tables were"
@@ -80,7 +80,7 @@ class Comparison:
 
 
 def _described(member: Client) -> Iterator[tuple[list[str], dict[str, Any]]]:
-    """Each table's row of `_TABLES`, and the fields of its Table."""
+    """Yield each table's row of `_TABLES`, and the fields of its Table."""
     for _, rows in groupby(member.stream(_WITH_COLUMNS, _LIST_SECONDS), key=lambda row: row[:2]):
         (*listed, place), *columns = rows
         if place != "0":  # created between the two lists
@@ -101,7 +101,9 @@ def _described(member: Client) -> Iterator[tuple[list[str], dict[str, Any]]]:
 
 def _summing(index: int, table: Table) -> str:
     exact = {column: f"CAST({identifier(column)} AS DOUBLE)" for column in table.floats}
-    values = ", ".join(f"IFNULL(CRC32({exact.get(one, identifier(one))}), '')" for one in table.columns)
+    values = ", ".join(
+        f"IFNULL(CRC32({exact.get(column, identifier(column))}), '')" for column in table.columns
+    )
     checksum = f"IFNULL(SUM(CRC32(CONCAT_WS(',', {values}))), 0)" if values else "0"
     history = " FOR SYSTEM_TIME ALL" if table.has_history else ""
     # A replicated DDL statement aborts a transaction that blocks it. The rollback releases the table's lock.
@@ -114,7 +116,7 @@ def _summing(index: int, table: Table) -> str:
 def _summed(
     server: Client, tables: Iterable[Table], seconds: float | None = None
 ) -> tuple[dict[int, str], dict[str, str]]:
-    """The checksums by the tables' index, from one snapshot, and that snapshot's binary log position."""
+    """Return the checksums by table index, from one snapshot, and that snapshot's binary log position."""
     statements = [
         f"SET SESSION max_statement_time = {_TABLE_SECONDS if seconds else 0}, wsrep_retry_autocommit = 0;",
         "SET SESSION sql_log_bin = 0;",  # else a rollback to a savepoint keeps the metadata locks
@@ -148,7 +150,7 @@ def record(member: Client, domain: int, path: Path) -> Position:
             attempts.append((listing, found, place))
             if place.get("intact") != "0":  # else a DDL statement has ended the transaction
                 break
-        listing, found, place = max(attempts, key=lambda one: len(one[1]))
+        listing, found, place = max(attempts, key=lambda attempt: len(attempt[1]))
         _write_unchanged(member, listing, found, path)
     file, offset = place.get("binlog_snapshot_file", ""), int(place.get("binlog_snapshot_position", 0))
     position = parse_position(member.value(f"SELECT BINLOG_GTID_POS({literal(file)}, {offset})", 60))
@@ -178,7 +180,7 @@ def _write_unchanged(member: Client, listing: Path, found: dict[int, str], path:
 
 
 def _identity(row: Sequence[str]) -> int:
-    """Stands for a row of `_TABLES` without the size, which changes without DDL."""
+    """Return a number that identifies a row of `_TABLES` without the size, which changes without DDL."""
     return hash(tuple(row[:-1]))
 
 
@@ -187,15 +189,15 @@ def _name(row: Sequence[str]) -> str:
 
 
 def sizes(path: Path) -> dict[tuple[str, str], int]:
-    """The bytes of each table in what `record` has written; nothing if an earlier release wrote it."""
+    """Return the bytes of each table in what `record` has written; nothing if an earlier release wrote it."""
     return {(schema, name): size for schema, name, size in read_list(path, "sizes")}
 
 
 def _recorded(server: Client, path: Path) -> Iterator[Table]:
-    """The recorded tables. 0.2.0 wrote a line with SCHEMA.TABLE and the row count for each."""
+    """Return the recorded tables. 0.2.0 wrote a line with SCHEMA.TABLE and the row count for each."""
     with path.open("rb") as file:
         if file.peek().startswith(b'{"format"'):
-            return (Table(**one) for one in read_list(path, "tables"))
+            return (Table(**entry) for entry in read_list(path, "tables"))
     by_name = {f"{row[0]}.{row[1]}": Table(schema=row[0], name=row[1]) for row in server.stream(_TABLES)}
     return (
         replace(by_name.get(row[0], Table(schema="", name=row[0])), found=f"{row[1]} rows, checksum 0")
@@ -219,13 +221,13 @@ def compare(server: Client, path: Path) -> Comparison:
     if differing:
         message = f"restored tables differ from the cluster's: {_some(differing)}"
         raise BrokenError(message)
-    skipped = [str(one) for one in wanted() if one.has_rows and not one.found]
-    counted = [str(one) for one in wanted() if one.found and not one.columns]
+    skipped = [str(table) for table in wanted() if table.has_rows and not table.found]
+    counted = [str(table) for table in wanted() if table.found and not table.columns]
     return Comparison(compared=len(found), skipped=[*skipped, *read_list(path, "changed")], counted=counted)
 
 
 def check_all(server: Client) -> int:
-    """CHECK TABLE on every table. Returns how many there are outside the system's schemas."""
+    """Run CHECK TABLE on every table. Returns how many there are outside the system's schemas."""
     listing = "SELECT table_schema, table_name FROM information_schema.tables WHERE table_type <> 'VIEW' AND "
     system = map(_name, server.query(listing + "table_schema = 'mysql'", None))
     own = [_name(row) for row in server.stream(_TABLES) if row[2] != "VIEW"]
@@ -236,7 +238,7 @@ def check_all(server: Client) -> int:
 
 
 def damage(checked: Iterable[list[str]]) -> list[str]:
-    """The errors among the rows of CHECK TABLE. An engine that cannot check only returns a note."""
+    """Return the errors among the rows of CHECK TABLE. An engine that cannot check only returns a note."""
     return [
         f"{table}: {text}"
         for table, _, kind, text in checked
@@ -245,7 +247,7 @@ def damage(checked: Iterable[list[str]]) -> list[str]:
 
 
 def unreplicated(member: Client) -> Rows:
-    """Schema, name and engine of the tables whose rows are neither replicated nor backed up."""
+    """Return the schema, name and engine of the tables whose rows are neither replicated nor backed up."""
     mode = member.value("SELECT @@wsrep_mode").upper()
     # Any further column would make the server open every table.
     others = member.query(
@@ -255,12 +257,15 @@ def unreplicated(member: Client) -> Rows:
 
 
 def has_any(member: Client) -> bool:
-    """Whether there is a table outside the system's schemas."""
+    """Return whether there is a table outside the system's schemas."""
     return bool(member.query(f"SELECT table_name {_OWN} LIMIT 1", _LIST_SECONDS))
 
 
 def _some(items: Sequence[str]) -> str:
-    """The first few, for a message that is stored. If there are more, the job's output gets them all."""
+    """Return the first few, for a message that is stored.
+
+    If there are more, the job's output gets them all.
+    """
     if len(items) <= 3:
         return "; ".join(items)
     log_line(f"the complete list: {'; '.join(items)}")
