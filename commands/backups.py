@@ -32,14 +32,14 @@ def _readers(options: Namespace) -> Iterator[tuple["Outputs", list["Agent"]]]:
 
 
 def _backup(options: Namespace) -> None:
-    from operations.backup.agents import agents_of, whose_turn
+    from operations.backup.agents import active_agent, agents_of
     from operations.backup.uploads import back_up_uploads
 
     outputs = stack_of(options).outputs()
     with agents_of(outputs) as agents:
         if options.take_over:
-            whose_turn(agents).ask("take-over")
-        if missing := whose_turn(agents).run("take") + back_up_uploads(outputs):
+            active_agent(agents).ask("take-over")
+        if missing := active_agent(agents).run("take") + back_up_uploads(outputs):
             done = "the backup is stored and can be restored"
             raise PartlyDoneError(done, missing, f"galera-swarm backup --stack {options.stack}")
 
@@ -111,10 +111,10 @@ def _list(options: Namespace) -> None:
 
 
 def _verify(options: Namespace) -> None:
-    from operations.backup.agents import agents_of, whose_turn
+    from operations.backup.agents import active_agent, agents_of
 
     with agents_of(stack_of(options).outputs()) as agents:
-        if missing := whose_turn(agents).run("prove", options.backup or "-"):
+        if missing := active_agent(agents).run("prove", options.backup or "-"):
             done = "the restore test found no fault"
             raise PartlyDoneError(done, missing)
 

@@ -73,8 +73,8 @@ class Agent:
             raise OperationError(printable(message))
         return done.stdout.strip()
 
-    def run(self, job: str, *args: str, tell: Callable[[str], object] = say) -> list[str]:
-        """Run a job, and pass its output lines to `tell` until it ends. Raises OperationError if it fails.
+    def run(self, job: str, *args: str, on_line: Callable[[str], object] = say) -> list[str]:
+        """Run a job, and pass its output lines to `on_line` until it ends. Raises OperationError if it fails.
 
         Returns the parts of its work that the job has left out.
         """
@@ -95,7 +95,7 @@ class Agent:
                 if not line.strip() or _STARTUP_NOISE.match(line):
                     continue
                 last = line.removeprefix("galera-swarm: ").strip()
-                tell(f"{self.member}: {last}")
+                on_line(f"{self.member}: {last}")
                 if last.startswith(OMITTED):
                     missing.append(printable(last.removeprefix(OMITTED)))
             if state == "0":
@@ -167,7 +167,7 @@ def ask_any(agents: list[Agent], question: str, *args: str) -> str:
     raise OperationError(message)
 
 
-def whose_turn(agents: list[Agent]) -> Agent:
+def active_agent(agents: list[Agent]) -> Agent:
     """Return the agent that would back up its member next. Raises OperationError as `ask_any`."""
     turn = ask_any(agents, "turn")
     if found := [agent for agent in agents if agent.member == turn]:

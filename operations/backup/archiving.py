@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from client.alertmanager import server_time
-from operations.backup.agents import Agent, ask_any, say, whose_turn
+from operations.backup.agents import Agent, active_agent, ask_any, say
 from operations.backup.listing import listed, moment, shown, stored
 from operations.errors import OperationError
 from providers.ssh import SshError
@@ -35,7 +35,7 @@ def _archiver(agents: list[Agent]) -> Agent:
     name = ""
     with suppress(OperationError):  # agents of earlier releases do not know the question
         name = ask_any(agents, "archiver")
-    return next((agent for agent in agents if agent.member == name), None) or whose_turn(agents)
+    return next((agent for agent in agents if agent.member == name), None) or active_agent(agents)
 
 
 def _end_of_archive(agents: list[Agent]) -> int:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 
-from operations.backup.agents import Agent, say, whose_turn
+from operations.backup.agents import Agent, active_agent, say
 from operations.backup.target import planned, target
 from operations.errors import OperationError
 from providers.ssh import SshError
@@ -73,6 +73,6 @@ def extract(agents: list[Agent], request: Request, *, to: str, backup: str) -> l
         with suppress(OperationError, SshError):  # a member that is down receives no copy
             candidate.ask("space")
     job = job_name(request)
-    agent = next((agent for agent in agents if agent.is_running(job)), None) or whose_turn(agents)
+    agent = next((agent for agent in agents if agent.is_running(job)), None) or active_agent(agents)
     left_out = agent.run(job, backup or "-", wanted, json.dumps(asdict(request)))
     return [*filter(None, [plan.unarchived]), *(f"left out: {part}" for part in left_out)]

@@ -47,16 +47,16 @@ class Unreplicated(NamedTuple):
 
 
 def unreplicated(agents: list[Agent]) -> list[Unreplicated]:
-    """The unreplicated tables. Empty, with a warning, if no agent can tell."""
+    """Return the unreplicated tables. Empty, with a warning, if no agent can tell."""
     try:
-        return [Unreplicated(*one) for one in json.loads(ask_any(agents, "unreplicated"))]
+        return [Unreplicated(*table) for table in json.loads(ask_any(agents, "unreplicated"))]
     except OperationError as exc:
         say(f"warning: it is not known whether all tables are InnoDB, and so in the backups: {exc}")
         return []
 
 
 def listed(agents: list[Agent]) -> str:
-    """The text for `stored`. Agents of earlier releases do not know tested windows."""
+    """Return the text for `stored`. Agents of earlier releases do not know tested windows."""
     try:
         return ask_any(agents, "windows")
     except OperationError as exc:
@@ -66,15 +66,15 @@ def listed(agents: list[Agent]) -> str:
 
 
 def not_backed_up(tables: Sequence[Unreplicated]) -> str:
-    """The warning about unreplicated tables."""
-    names = printable(", ".join(f"{one.schema}.{one.table} ({one.engine})" for one in tables))
+    """Return the warning about unreplicated tables."""
+    names = printable(", ".join(f"{table.schema}.{table.table} ({table.engine})" for table in tables))
     return (
         f"The rows of these tables are not replicated and are in no backup; convert them to InnoDB: {names}."
     )
 
 
 def stored(text: str, notes: str = "") -> list[Stored]:
-    """The backups, the newest first.
+    """Return the backups, the newest first.
 
     text, notes: the agents' answers to `backups` and `notebook` (services/backup/do).
     """
@@ -108,7 +108,9 @@ def _parse_backup(fields: Sequence[str], tested: dict[str, datetime]) -> Stored:
 
 
 def troubles(notes: str, backups: Sequence[Stored] = ()) -> list[str]:
-    """The problems that keep some times from being restored (services/backup/backup_agent/notebook.py)."""
+    """Return the problems that keep some times from being restored
+    (services/backup/backup_agent/notebook.py).
+    """
     rows = {
         fields[0]: (int(fields[2]), fields[3])
         for line in notes.splitlines()
@@ -122,36 +124,38 @@ def troubles(notes: str, backups: Sequence[Stored] = ()) -> list[str]:
     failed += [f"the last restore test did not run: {reason}" for reason in since("untested", "")]
     failed += [f"the last restore test passed, but {reason}" for reason in since("partial", "")]
     failed += [
-        f"the window of the backup {one.id} failed its test: {one.failure}" for one in backups if one.failure
+        f"the window of the backup {backup.id} failed its test: {backup.failure}"
+        for backup in backups
+        if backup.failure
     ]
-    failed += [one.gap for one in backups if one.gap]
+    failed += [backup.gap for backup in backups if backup.gap]
     return [printable(text) for text in (*failed, *since("gap", "full"), *since("apart", ""))]
 
 
 def document(
     backups: Sequence[Stored], tables: Sequence[Unreplicated], problems: Sequence[str]
 ) -> dict[str, object]:
-    """The output of `galera-swarm backups --json` (docs/reference/json.md)."""
+    """Return the output of `galera-swarm backups --json` (docs/reference/json.md)."""
     return {
         "format": 1,
         "backups": [
             {
-                "id": one.id,
-                "time": one.at.isoformat(),
-                "restorableUntil": one.until.isoformat(),
-                "archivedUntil": one.archived.isoformat(),
-                "provenUntil": one.replayed and one.replayed.isoformat(),
-                "failure": one.failure or None,
-                "partlyCompared": one.is_partial,
-                "member": one.member,
-                "bytes": one.size,
-                "gtid": one.gtid or None,
-                "serverVersion": one.version or None,
-                "restoreTested": one.proven and one.proven.isoformat(),
+                "id": backup.id,
+                "time": backup.at.isoformat(),
+                "restorableUntil": backup.until.isoformat(),
+                "archivedUntil": backup.archived.isoformat(),
+                "provenUntil": backup.replayed and backup.replayed.isoformat(),
+                "failure": backup.failure or None,
+                "partlyCompared": backup.is_partial,
+                "member": backup.member,
+                "bytes": backup.size,
+                "gtid": backup.gtid or None,
+                "serverVersion": backup.version or None,
+                "restoreTested": backup.proven and backup.proven.isoformat(),
             }
-            for one in backups
+            for backup in backups
         ],
-        "tablesNotBackedUp": [one._asdict() for one in tables],
+        "tablesNotBackedUp": [table._asdict() for table in tables],
         "problems": list(problems),
     }
 
@@ -162,22 +166,27 @@ def moment(seconds: str) -> datetime:
 
 
 def shown(at: datetime) -> str:
-    """A time formatted for the screen."""
+    """Return a time formatted for the screen."""
     return f"{at:%Y-%m-%d %H:%M:%S}"
 
 
 def table(backups: Sequence[Stored]) -> Table:
-    """The table of `galera-swarm backups`."""
+    """Return the table of `galera-swarm backups`."""
     lines = Table(
         *("BACKUP", "TIME (UTC)", "ARCHIVED UNTIL", "PROVEN UNTIL", "MEMBER", "SIZE", "POSITION"),
         *("SERVER", "TESTED"),
         optional=("ARCHIVED UNTIL", "TESTED", "PROVEN UNTIL", "SIZE", "SERVER"),
     )
-    for one in backups:
-        tested = shown(one.proven) if one.proven else "-"
+    for backup in backups:
+        tested = shown(backup.proven) if backup.proven else "-"
         lines.add_row(
-            *(one.id, shown(one.at), shown(one.archived), shown(one.replayed) if one.replayed else "-"),
-            *(one.member, size_text(one.size // 1024), one.gtid or "-", one.version or "-"),
-            "FAILED" if one.failure else "PARTLY" if one.is_partial else tested,
+            *(
+                backup.id,
+                shown(backup.at),
+                shown(backup.archived),
+                shown(backup.replayed) if backup.replayed else "-",
+            ),
+            *(backup.member, size_text(backup.size // 1024), backup.gtid or "-", backup.version or "-"),
+            "FAILED" if backup.failure else "PARTLY" if backup.is_partial else tested,
         )
     return lines

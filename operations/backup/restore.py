@@ -12,7 +12,7 @@ from contextlib import suppress
 
 from client.members import members_of
 from client.outputs import Outputs
-from operations.backup.agents import Agent, ask_any, say, whose_turn
+from operations.backup.agents import Agent, active_agent, ask_any, say
 from operations.backup.declared import recreate_declared
 from operations.backup.listing import Unreplicated, not_backed_up, unreplicated
 from operations.backup.target import Plan, planned, target
@@ -144,7 +144,7 @@ def _unpacker(agents: Sequence[Agent], states: States, plan: Plan) -> Agent:
     """
     archiver = None
     with suppress(OperationError):
-        archiver = whose_turn(list(agents))
+        archiver = active_agent(list(agents))
 
     def free_space(agent: Agent) -> int:
         state = states[agent.member]

@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from operations.backup.agents import Agent, ask_any, say, whose_turn
+from operations.backup.agents import Agent, active_agent, ask_any, say
 from operations.backup.listing import moment, shown
 from operations.backup.moments import read_moment
 from operations.errors import OperationError
@@ -27,36 +27,42 @@ class Found:
 
 
 def search(
-    agents: list[Agent], words: str, since: str = "", tell: Callable[[Found], object] = lambda _: None
+    agents: list[Agent], words: str, since: str = "", on_result: Callable[[Found], object] = lambda _: None
 ) -> list[Found]:
-    """The statements with these words, newest first. tell: gets each at once. Raises OperationError."""
+    """Return the statements with these words, newest first. `on_result` gets each as soon as it is found.
+
+    Raises OperationError.
+    """
     start, found = int(read_moment(since).timestamp()) if since else 0, []
 
-    def hear(line: str) -> None:
+    def handle_line(line: str) -> None:
         text = line.partition(": ")[2]
         if text.startswith("found {"):
-            one = json.loads(text.removeprefix("found "))
-            if (before := one["before"]) and before.startswith("@"):
+            match = json.loads(text.removeprefix("found "))
+            if (before := match["before"]) and before.startswith("@"):
                 before = shown(moment(before[1:]))
-            found.append(Found(**{**one, "time": moment(one["time"]), "before": before}))
-            tell(found[-1])
+            found.append(Found(**{**match, "time": moment(match["time"]), "before": before}))
+            on_result(found[-1])
         else:
             say(line)
 
     say("searching the archived binary log")
     searcher = _searcher(agents)
     try:
-        searcher.run("find", words, str(start), tell=hear)
+        searcher.run("find", words, str(start), on_line=handle_line)
     except (KeyboardInterrupt, BrokenPipeError):
         searcher.stop("find")
         raise
-    return sorted(found, key=lambda one: (one.time, int(one.gtid.rpartition("-")[2])), reverse=True)
+    return sorted(found, key=lambda match: (match.time, int(match.gtid.rpartition("-")[2])), reverse=True)
 
 
 def _searcher(agents: list[Agent]) -> Agent:
-    """Preferably not the writer's. The cluster may be down, which is when a search is needed."""
+    """Return a backup agent, preferably one that is not on the writer's server.
+
+    The cluster may be down, which is when a search is needed.
+    """
     try:
-        return whose_turn(agents)
+        return active_agent(agents)
     except OperationError:
         for agent in agents:
             try:
@@ -68,7 +74,7 @@ def _searcher(agents: list[Agent]) -> Agent:
 
 
 def row(found: Found, *, has_heading: bool) -> Table:
-    """One row of the table, which is printed while the search goes on."""
+    """Return one row of the table, which is printed while the search goes on."""
     table = Table(*_WIDTHS, widths=_WIDTHS, wrapped="STATEMENT", has_heading=has_heading)
     cells = (shown(found.time), found.gtid, found.before or "-", found.database or "-", found.statement)
     table.add_row(*map(printable, cells))
@@ -76,15 +82,15 @@ def row(found: Found, *, has_heading: bool) -> Table:
 
 
 def document(found: Sequence[Found]) -> dict[str, object]:
-    """The output of `galera-swarm backups --find WORDS --json` (docs/reference/json.md)."""
+    """Return the output of `galera-swarm backups --find WORDS --json` (docs/reference/json.md)."""
     statements = [
         {
-            "time": one.time.isoformat(),
-            "gtid": one.gtid,
-            "database": one.database or None,
-            "statement": one.statement,
-            "restoreTo": one.before,
+            "time": match.time.isoformat(),
+            "gtid": match.gtid,
+            "database": match.database or None,
+            "statement": match.statement,
+            "restoreTo": match.before,
         }
-        for one in found
+        for match in found
     ]
     return {"format": 1, "statements": statements}

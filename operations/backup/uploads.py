@@ -53,7 +53,7 @@ def restore_uploads(outputs: Outputs, *, to: str, backup: str, reads_source: boo
 
 
 def listed_uploads(outputs: Outputs, agents: list[Agent]) -> list[dict[str, Any]]:
-    """The backups of the uploads, newest first, as in `backups --json`."""
+    """Return the backups of the uploads, newest first, as in `backups --json`."""
     lines = ask_any(agents, "uploads").splitlines() if "uploads" in outputs["backup"] else []
     return [
         {"id": name, "time": moment(at).isoformat(), "bytes": int(size)}
@@ -62,8 +62,8 @@ def listed_uploads(outputs: Outputs, agents: list[Agent]) -> list[dict[str, Any]
 
 
 def uploads_table(backups: list[dict[str, Any]]) -> Table:
-    """The second table of `galera-swarm backups`."""
+    """Return the second table of `galera-swarm backups`."""
     table = Table("UPLOADS", "TIME (UTC)", "SIZE")
-    for one in backups:
-        table.add_row(one["id"], shown(read_moment(one["time"])), size_text(one["bytes"]))
+    for backup in backups:
+        table.add_row(backup["id"], shown(read_moment(backup["time"])), size_text(backup["bytes"]))
     return table

@@ -16,7 +16,7 @@ import pytest
 from client.outputs import Outputs
 from operations.backup import archiving
 from operations.backup import restore as restore_module
-from operations.backup.agents import Agent, whose_turn
+from operations.backup.agents import Agent, active_agent
 from operations.backup.listing import Stored, stored
 from providers.backup.tools import copy_commands
 from providers.ssh import Completed, Session, Target
@@ -366,7 +366,7 @@ def restored(
         "swarm": {"managers": ["here"], "workers": []},
     }
     operated = agents.operated(*numbers)
-    monkeypatch.setattr(archiving, "whose_turn", lambda _: whose_turn(agents.named(*numbers)))
+    monkeypatch.setattr(archiving, "active_agent", lambda _: active_agent(agents.named(*numbers)))
     restore_module.restore(
         outputs,
         operated,
