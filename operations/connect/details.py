@@ -25,23 +25,23 @@ class Details:
 
 
 def endpoints(outputs: Outputs, *, reader: bool, host: str = "") -> list[tuple[str, int]]:
-    """The virtual IP, if any, then the load balancers, or the members if there are none.
+    """Return the virtual IP, if any, then the load balancers, or the members if there are none.
 
     `host`, if given, replaces all of these, and keeps their port.
     """
     balancer = outputs.get("loadBalancer", {})
     ports = balancer.get("reader") if reader else balancer.get("writer")
     listed: Sequence[Address] = ports or outputs["database"]["endpoints"]
-    found = [(one["host"], int(one["port"])) for one in listed]
+    found = [(endpoint["host"], int(endpoint["port"])) for endpoint in listed]
     if host:
         return [(host, found[0][1])]
     return [(address, found[0][1]), *found] if (address := balancer.get("virtualIp")) else found
 
 
 def declared_users(resources: Sequence[Mapping[str, Any]]) -> dict[str, str]:
-    """The `database.users` in a Pulumi state, each with its database if its grants name only one."""
+    """Return the `database.users` in a Pulumi state, each with its database if its grants name only one."""
     granted: dict[str, set[str]] = {}
-    for user in (one["inputs"] for one in resources if one["type"] == _USER):
+    for user in (resource["inputs"] for resource in resources if resource["type"] == _USER):
         names = (grant["on"].rpartition(".")[0].strip("`") for grant in user.get("grants") or ())
         granted.setdefault(user["user"], set()).update(name for name in names if not {*name} & {*"*%\\"})
     return {

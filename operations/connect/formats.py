@@ -10,7 +10,7 @@ from operations.errors import OperationError
 
 
 def mariadb(details: Details) -> str:
-    """An option file. Connector/C takes a list of hosts from 3.3 on."""
+    """Return an option file. Connector/C takes a list of hosts from 3.3 on."""
     hosts, port = ",".join(f"{host}:{port}" for host, port in details.endpoints), details.endpoints[0][1]
     lines = [
         "[mariadb-client]",
@@ -31,7 +31,7 @@ def _option(value: str) -> str:
 
 
 def jdbc(details: Details) -> str:
-    """A URL for MariaDB Connector/J 3, which decodes no escapes in it."""
+    """Return a URL for MariaDB Connector/J 3, which decodes no escapes in it."""
     for value in (details.user, details.database, details.ca_file):
         if re.search(r"[&?=]", value):
             message = f"a JDBC URL cannot hold {value!r}; choose another --format, or another name"
@@ -48,7 +48,7 @@ def jdbc(details: Details) -> str:
 
 
 def sqlalchemy(details: Details) -> str:
-    """A module. PyMySQL takes one host, so the engine gets a function that tries each."""
+    """Return a module. PyMySQL takes one host, so the engine gets a function that tries each."""
     context = f"ssl.create_default_context(cafile={details.ca_file or None!r})" if details.tls else "None"
     return f"""\
 import ssl
@@ -78,7 +78,10 @@ def make_engine(password: str) -> sqlalchemy.Engine:
 
 
 def go(details: Details) -> str:
-    """A file for go-sql-driver/mysql 1.9 or newer. All members share one certificate, so any name will do."""
+    """Return a file for go-sql-driver/mysql 1.9 or newer.
+
+    All members share one certificate, so any name will do.
+    """
     imports = ["context", "database/sql", "net", "time", *["crypto/tls"] * details.tls]
     imports += ["crypto/x509", "os"] if details.ca_file else []
     addresses = ", ".join(_go(f"{host}:{port}") for host, port in details.endpoints)
@@ -129,7 +132,8 @@ def _go(value: str) -> str:
 
 
 def haproxy(outputs: Outputs) -> str:
-    """For the application's host: loopback ports that lead to the first load balancer that is up.
+    """Return a configuration for the application's host, whose loopback ports lead to the first load balancer
+    that is up.
 
     It checks the statistics port, since members log every connection that ends before its login. Without a
     virtual IP that port has no `/health`, and answers 401.
@@ -154,7 +158,10 @@ def haproxy(outputs: Outputs) -> str:
     ]
     for name, listed in (("writer", balancer["writer"]), ("reader", balancer["reader"])):
         lines += ["", f"listen {name}", f"    bind 127.0.0.1:{int(listed[0]['port'])}", "    balance first"]
-        lines += [f"    server {one['server']} {one['host']}:{int(one['port'])}" for one in listed]
+        lines += [
+            f"    server {endpoint['server']} {endpoint['host']}:{int(endpoint['port'])}"
+            for endpoint in listed
+        ]
     return "\n".join(lines)
 
 

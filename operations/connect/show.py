@@ -23,7 +23,10 @@ class Request:
 
 
 def show(outputs: Outputs, users: Mapping[str, str], request: Request) -> None:
-    """users: the declared ones with their databases. Notes go to stderr. Raises OperationError."""
+    """Print the connection details. `users` are the declared users with their databases.
+
+    Notes go to stderr. Raises OperationError.
+    """
     database = outputs["database"]
     authority = database.get("authority", "").strip()
     user = request.user or next(iter(users), "root")
