@@ -19,13 +19,13 @@ EQUAL, INCOMPLETE, DIFFERENT = 0, 1, 2
 def check_consistency(outputs: Outputs, password: str, stack: str) -> int:
     """Compare and print; returns the exit status. Raises OperationError, GaleraError or SshError."""
     members = members_of(outputs)
-    answers = dict(zip((one.name for one in members), query_all(members), strict=True))
+    answers = dict(zip((member.name for member in members), query_all(members), strict=True))
     names = comparable(answers)
     if len(members) == 1:
         print(f"{names[0]} is the only member; there is nothing to compare.")
         return EQUAL
-    ports = {one["member"]: int(one["port"]) for one in outputs["database"]["endpoints"]}
-    by_name = {one.name: one for one in members}
+    ports = {endpoint["member"]: int(endpoint["port"]) for endpoint in outputs["database"]["endpoints"]}
+    by_name = {member.name: member for member in members}
     with ExitStack() as servers:
         sessions: dict[str, Connect] = {}
         for name in names:
@@ -46,7 +46,7 @@ def check_consistency(outputs: Outputs, password: str, stack: str) -> int:
 
 
 def comparable(answers: Mapping[str, Answer]) -> list[str]:
-    """The members that serve, Synced ones first. Raises OperationError if they cannot be compared."""
+    """Return the members that serve, Synced ones first. Raises OperationError if they cannot be compared."""
     names = sorted(
         (name for name in answers if answers[name].serves), key=lambda n: answers[n].state != "Synced"
     )

@@ -104,7 +104,7 @@ class Comparison:
         self._compare_rows(sessions, [tables[name] for name in readable])
 
     def _definitions(self, sessions: Mapping[str, Sessions]) -> dict[str, dict[Item, Reading]]:
-        return on_each(sessions, lambda _, one: checksums.definitions(one.control))
+        return on_each(sessions, lambda _, session: checksums.definitions(session.control))
 
     def _is_readable(self, name: str, defined: Observation, tables: Mapping[str, Table]) -> bool:
         """Rows are compared only between tables of one definition. Settles the others."""
@@ -136,7 +136,7 @@ class Comparison:
                 name: got[index] if index < len(got) else _NOT_REACHED for name, got in read_by.items()
             }
             self._failures[table.name] += any(
-                one.failure and one != _NOT_REACHED for one in readings.values()
+                reading.failure and reading != _NOT_REACHED for reading in readings.values()
             )
             seen = Observation(
                 readings=readings,
@@ -147,5 +147,5 @@ class Comparison:
             if item in self.verdict.different and table.has_snapshot:
                 self.progress(f"looking for the rows that differ in {printable(table.name)}")
                 self.verdict.keys[item] = sample_keys(
-                    {name: one.reader for name, one in sessions.items()}, table
+                    {name: session.reader for name, session in sessions.items()}, table
                 )

@@ -47,8 +47,8 @@ def resync(outputs: Outputs, name: str, donor: str, confirm: Confirm) -> None:
     now = _await_return(member, answers[name].notes.get("epoch"))
     new = set(now.findings.incidents) - set(answers[name].findings.incidents)
     if _why_stuck(answers[name]):  # the earlier attempt has moved the data aside
-        new = {one for one in now.findings.incidents if one.data == "kept"} or new
-    where = max(new, key=lambda one: one.time).whereabouts if new else "not kept"
+        new = {incident for incident in now.findings.incidents if incident.data == "kept"} or new
+    where = max(new, key=lambda incident: incident.time).whereabouts if new else "not kept"
     source = _donor_of(member)
     if not source or donor not in ("", source):
         fault = f"it copied from {source}, not from {donor}" if source else "its log shows no state transfer"
@@ -59,7 +59,10 @@ def resync(outputs: Outputs, name: str, donor: str, confirm: Confirm) -> None:
 
 
 def _donor_of(member: Member) -> str:
-    """The donor of the running server's first state transfer, as Galera has logged it; empty without one."""
+    """Return the donor of the running server's first state transfer, as Galera has logged it.
+
+    The result is empty without one.
+    """
     pattern = rf"\({re.escape(member.name)}\): State transfer from \S+ \((.+)\) complete"
     found = re.search(pattern, _run(member, _TRANSFERS))
     return found[1] if found else ""
@@ -78,7 +81,11 @@ def require_donor(name: str, donor: str, answers: Mapping[str, Answer]) -> None:
             " queries can be resynced; for a parked one use `galera-swarm discard`"
         )
         raise OperationError(message)
-    able = [other for other, one in answers.items() if other != name and one.serves and one.state == "Synced"]
+    able = [
+        other
+        for other, answer in answers.items()
+        if other != name and answer.serves and answer.state == "Synced"
+    ]
     if able and donor and donor not in able:
         message = f"--donor must name another member that is Synced: {', '.join(able)}"
         raise OperationError(message)
@@ -88,7 +95,9 @@ def require_donor(name: str, donor: str, answers: Mapping[str, Answer]) -> None:
 
 
 def _await_return(member: Member, former_start: str | None) -> Answer:
-    """No limit while it shuts down, recovers or receives data, which take as long as the data is large."""
+    """Wait for the member, without a limit while it shuts down, recovers or receives data, which take as long
+    as the data is large.
+    """
     patience, shown = Patience(RESTART_SECONDS), ""
     for _ in patience.pauses():
         (answer,) = query_all([member])
@@ -118,9 +127,9 @@ def acknowledge(outputs: Outputs, name: str, *, delete_data: bool, confirm: Conf
     members = members_of(outputs)
     chosen = [_named(members, name)] if name else members
     answers = _answers(chosen)
-    due = {one.name: due_incidents(answers[one.name], delete_data=delete_data) for one in chosen}
+    due = {member.name: due_incidents(answers[member.name], delete_data=delete_data) for member in chosen}
     missing = []
-    for member in (one for one in chosen if due[one.name]):
+    for member in (member for member in chosen if due[member.name]):
         for incident in due[member.name]:
             print(f"{member.name}: {printable(str(incident))}\n  old data: {incident.whereabouts}")
         if delete_data and not confirm(member.name):
@@ -129,11 +138,15 @@ def acknowledge(outputs: Outputs, name: str, *, delete_data: bool, confirm: Conf
         times = " ".join(str(incident.time) for incident in due[member.name])
         action = "delete-data" if delete_data else "acknowledge"
         after = parse_findings(_run(member, f"{PROGRAM} {action} {times} && {PROGRAM} show").splitlines())
-        left = [one for one in after.incidents if delete_data and str(one.time) in times.split()]
-        missing += [f"the old data of {member.name} is not deleted: it is {one.whereabouts}" for one in left]
+        left = [
+            incident for incident in after.incidents if delete_data and str(incident.time) in times.split()
+        ]
+        missing += [
+            f"the old data of {member.name} is not deleted: it is {old_data.whereabouts}" for old_data in left
+        ]
         is_deleted = delete_data and not left
         print(f"{member.name}: acknowledged{', and its old data is deleted' if is_deleted else ''}.")
-    if silent := [f"{one} ({answer.failure})" for one, answer in answers.items() if answer.failure]:
+    if silent := [f"{member} ({answer.failure})" for member, answer in answers.items() if answer.failure]:
         message = f"could not query {', '.join(silent)}; see `galera-swarm status`"
         if len(silent) == len(chosen):
             raise OperationError(message)
@@ -146,24 +159,27 @@ def acknowledge(outputs: Outputs, name: str, *, delete_data: bool, confirm: Conf
 
 
 def due_incidents(answer: Answer, *, delete_data: bool) -> list[Incident]:
-    """Those that the command acts on. Raises OperationError if it might delete the only copy of the data."""
+    """Return the members that the command acts on.
+
+    Raises OperationError if it might delete the only copy of the data.
+    """
     incidents = answer.findings.incidents
     if delete_data and incidents and not answer.serves:
         member = answer.notes.get("member", "the member")
         message = f"{member} has not rejoined yet, so its old data stays; run this again once it is Synced"
         raise OperationError(message)
-    return [one for one in incidents if one.is_new or delete_data]
+    return [incident for incident in incidents if incident.is_new or delete_data]
 
 
 def _answers(members: Sequence[Member]) -> dict[str, Answer]:
-    return dict(zip((one.name for one in members), query_all(members), strict=True))
+    return dict(zip((member.name for member in members), query_all(members), strict=True))
 
 
 def _named(members: Sequence[Member], name: str) -> Member:
     for member in members:
         if member.name == name:
             return member
-    message = f"name a member with --member: {', '.join(one.name for one in members)}"
+    message = f"name a member with --member: {', '.join(member.name for member in members)}"
     raise OperationError(f"{name} is not in this stack; {message}" if name else message)
 
 

@@ -13,7 +13,7 @@ RUNBOOK = "docs/runbooks/cluster.md#members-differ"
 def report(
     verdict: Verdict, members: Sequence[str], position: int | None, stack: str, writer: str | None = None
 ) -> Iterator[str]:
-    """Lines: what was compared, each difference, and the repair."""
+    """Yield the lines of the report: what was compared, each difference, and the repair."""
     counts = Counter(item.kind for item in (*verdict.equal, *verdict.different, *verdict.undecided))
     objects = sum(counts.values()) - counts["rows"] - counts["table"] - counts["account"]
     yield (
@@ -39,7 +39,7 @@ def _named(item: Item) -> str:
 
 
 def _sides(seen: Observation) -> str:
-    """The minority first."""
+    """Return the groups of members, the minority first."""
     majority, *others = seen.groups
     usual = seen.readings[majority[0]]
     if usual == ABSENT:
@@ -72,13 +72,17 @@ def _repair(differences: Sequence[Observation], stack: str, writer: str | None) 
         donors = [writer, donor]
     yield "  1. Dump what you need from the members that you will resync: they may hold acknowledged changes."
     yield "  2. Choose one donor, and copy its data to the members that differ from it."
-    for one in donors:
-        yield f"     Only if {one} has the right data:"
-        for name in _unlike(replicated, one):
-            yield f"       galera-swarm resync --member {name} --donor {one} --stack {stack}"
+    for other in donors:
+        yield f"     Only if {other} has the right data:"
+        for name in _unlike(replicated, other):
+            yield f"       galera-swarm resync --member {name} --donor {other} --stack {stack}"
     yield "  3. Load what you dumped, and run this check again."
 
 
 def _unlike(differences: Sequence[Observation], donor: str) -> list[str]:
     members = sorted(differences[0].readings)
-    return [one for one in members if any(seen.readings[one] != seen.readings[donor] for seen in differences)]
+    return [
+        member
+        for member in members
+        if any(seen.readings[member] != seen.readings[donor] for seen in differences)
+    ]

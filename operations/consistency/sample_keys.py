@@ -13,7 +13,10 @@ _SHOWN, _BUCKETS = 5, 16384
 
 
 def sample_keys(readers: Mapping[str, Connection], table: Table) -> list[str]:
-    """SQL conditions, from the readers' snapshots. Empty without a primary key, or if DDL interferes."""
+    """Return SQL conditions, from the readers' snapshots.
+
+    Empty without a primary key, or if DDL interferes.
+    """
 
     def differing(expression: str, condition: str) -> list[Any]:
         query = f"SELECT {expression}, {table.query.removeprefix('SELECT ')} WHERE {condition} GROUP BY 1"
@@ -24,10 +27,12 @@ def sample_keys(readers: Mapping[str, Connection], table: Table) -> list[str]:
         index = rows(next(iter(readers.values())), f"SHOW INDEX FROM {table.name} WHERE Key_name = 'PRIMARY'")
         names = [identifier(row[4]) for row in index]
         binary = {
-            identifier(one.name) for one in table.columns if one.type.endswith(("binary", "blob", "bit"))
+            identifier(column.name)
+            for column in table.columns
+            if column.type.endswith(("binary", "blob", "bit"))
         }
-        values = (f"CONCAT('0x', HEX({one}))" if one in binary else f"QUOTE({one})" for one in names)
-        key = f"BINARY CONCAT_WS(', ', {', '.join(f'CONVERT({one} USING utf8mb4)' for one in values)})"
+        values = (f"CONCAT('0x', HEX({name}))" if name in binary else f"QUOTE({name})" for name in names)
+        key = f"BINARY CONCAT_WS(', ', {', '.join(f'CONVERT({value} USING utf8mb4)' for value in values)})"
         bucket = f"CRC32({key}) MOD {_BUCKETS}"
         buckets = differing(bucket, "TRUE") if names else []
         keys = differing(key, f"{bucket} IN ({', '.join(map(str, buckets))})") if buckets else []
@@ -35,4 +40,4 @@ def sample_keys(readers: Mapping[str, Connection], table: Table) -> list[str]:
             rows(reader, "ROLLBACK TO SAVEPOINT unlocked")  # fails if the snapshot was lost
     except MySQLError:
         return []
-    return [f"({', '.join(names)}) = ({one.decode(errors='replace')})" for one in keys]
+    return [f"({', '.join(names)}) = ({key.decode(errors='replace')})" for key in keys]
