@@ -17,38 +17,44 @@ _KEY_FILE = re.compile(r'"keyFile": "[^"]*"')
 
 
 def pending_operations(checkpoint: Mapping[str, Any]) -> list[Any]:
-    """The operations that were under way when the state was last written and never ended."""
+    """Return the operations that were under way when the state was last written and never ended."""
     return list(latest(checkpoint).get("pending_operations") or [])
 
 
 def deleted_already(
     deployment: Mapping[str, Any], is_gone: Callable[[Properties, Properties], bool]
 ) -> list[str]:
-    """The URNs of pending deletes whose object `is_gone`."""
+    """Return the URNs of pending deletes whose object `is_gone`."""
     resources = deployment.get("resources") or []
     pending = [
         operation["resource"]
         for operation in deployment.get("pending_operations") or []
         if operation["type"] == "deleting"
     ]
-    return [one["urn"] for one in pending if is_gone(one, _provider_inputs(one, resources))]
+    return [
+        resource["urn"] for resource in pending if is_gone(resource, _provider_inputs(resource, resources))
+    ]
 
 
 def forgotten(
     before: Mapping[str, Any], after: Sequence[Properties], is_gone: Callable[[Properties, Properties], bool]
 ) -> list[str]:
-    """The names of Docker objects that a refresh removed from the state, but that are not known to be
-    gone."""
-    resources, kept = before.get("resources") or [], {(one["urn"], one.get("id")) for one in after}
+    """Return the names of Docker objects that a refresh removed from the state, but that are not known to be
+    gone.
+    """
+    resources, kept = (
+        before.get("resources") or [],
+        {(resource["urn"], resource.get("id")) for resource in after},
+    )
     dropped = [
-        one
-        for one in resources
-        if one["type"].startswith("docker:") and (one["urn"], one.get("id")) not in kept
+        resource
+        for resource in resources
+        if resource["type"].startswith("docker:") and (resource["urn"], resource.get("id")) not in kept
     ]
     return [
-        one["urn"].rpartition("::")[2]
-        for one in dropped
-        if not is_gone(one, _provider_inputs(one, resources))
+        resource["urn"].rpartition("::")[2]
+        for resource in dropped
+        if not is_gone(resource, _provider_inputs(resource, resources))
     ]
 
 
@@ -65,7 +71,7 @@ def adopt(deployment: dict[str, Any], find: Callable[[Properties, Properties], s
         if operation["type"] != "creating":
             continue
         found = find(resource, _provider_inputs(resource, resources))
-        if found is None or found in {one.get("id") for one in resources}:
+        if found is None or found in {resource.get("id") for resource in resources}:
             continue
         inputs = resource.get("inputs") or {}
         _put_in(resources, resource | {"id": found, "outputs": {**inputs, "id": found}})
@@ -74,18 +80,22 @@ def adopt(deployment: dict[str, Any], find: Callable[[Properties, Properties], s
 
 
 def superseded(deployment: Mapping[str, Any]) -> list[Any]:
-    """The configs and secrets that have been replaced and await deletion."""
+    """Return the configs and secrets that have been replaced and await deletion."""
     resources = deployment.get("resources") or []
-    living = {one["urn"] for one in resources if not one.get("delete")}
+    living = {resource["urn"] for resource in resources if not resource.get("delete")}
     return [
-        one for one in resources if one.get("delete") and one["urn"] in living and one["type"] in IMMUTABLE
+        resource
+        for resource in resources
+        if resource.get("delete") and resource["urn"] in living and resource["type"] in IMMUTABLE
     ]
 
 
 def wanted_names(preview: Mapping[str, Any]) -> dict[str, Any]:
-    """For each URN, the name of the object that a previewed run would create; not a string if unknown."""
-    created = [one for one in preview.get("steps") or [] if one.get("newState")]
-    return {one["urn"]: (one["newState"].get("inputs") or {}).get("name") for one in created}
+    """Return, for each URN, the name of the object that a previewed run would create; not a string if
+    unknown.
+    """
+    created = [step for step in preview.get("steps") or [] if step.get("newState")]
+    return {step["urn"]: (step["newState"].get("inputs") or {}).get("name") for step in created}
 
 
 def restore(deployment: Mapping[str, Any], wanted: Mapping[str, Any]) -> list[str]:
@@ -97,7 +107,11 @@ def restore(deployment: Mapping[str, Any], wanted: Mapping[str, Any]) -> list[st
     restored: list[str] = []
     for old in superseded(deployment):
         urn, name = old["urn"], (old.get("inputs") or {}).get("name")
-        at = next(at for at, one in enumerate(resources) if one["urn"] == urn and not one.get("delete"))
+        at = next(
+            at
+            for at, resource in enumerate(resources)
+            if resource["urn"] == urn and not resource.get("delete")
+        )
         now = resources[at]
         if wanted.get(urn) != name or (now.get("inputs") or {}).get("name") == name:
             continue
@@ -114,12 +128,12 @@ def renew_logins(deployment: Mapping[str, Any]) -> bool:
     they name the old file, and those of earlier releases hold the user's private key. Changes `deployment`.
     """
     stale = [
-        (one["outputs"], name, value)
-        for one in deployment.get("resources") or ()
-        if one["type"].startswith("pulumi-python:dynamic/") and not one.get("delete")
-        for name, value in (one.get("inputs") or {}).items()
-        if name in (one.get("outputs") or {})
-        and _is_stale(json.dumps(one["outputs"][name]), json.dumps(value))
+        (resource["outputs"], name, value)
+        for resource in deployment.get("resources") or ()
+        if resource["type"].startswith("pulumi-python:dynamic/") and not resource.get("delete")
+        for name, value in (resource.get("inputs") or {}).items()
+        if name in (resource.get("outputs") or {})
+        and _is_stale(json.dumps(resource["outputs"][name]), json.dumps(value))
     ]
     for outputs, name, value in stale:
         outputs[name] = value
@@ -137,7 +151,9 @@ def _is_stale(output: str, given: str) -> bool:
 def _put_in(resources: list[Any], created: dict[str, Any]) -> None:
     """Insert a resource at its predecessor's place, since its dependents must follow it in the state."""
     living = (
-        at for at, one in enumerate(resources) if one["urn"] == created["urn"] and not one.get("delete")
+        at
+        for at, resource in enumerate(resources)
+        if resource["urn"] == created["urn"] and not resource.get("delete")
     )
     at = next(living, None)
     if at is None:

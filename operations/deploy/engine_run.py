@@ -74,11 +74,11 @@ class EngineStack:
 
     @property
     def has_existing_servers(self) -> bool:
-        """Whether its servers come from the list `servers.existing`, and no cloud knows of them."""
+        """Return whether its servers come from the list `servers.existing`, and no cloud knows of them."""
         return lists_servers(stack_config(self.name)) or program_lists_servers(self.name)
 
     def exists(self) -> bool:
-        """Whether the backend knows the stack."""
+        """Return whether the backend knows the stack."""
         directory = state_directory(self.environment.get("PULUMI_BACKEND_URL"))
         if directory is not None:
             return checkpoint_file(directory, self.name) is not None
@@ -103,12 +103,12 @@ class EngineStack:
         self.ask("stack", "init", self.name, "--no-select", *where)
 
     def resources(self) -> list[dict[str, Any]]:
-        """The resources of the state."""
+        """Return the resources of the state."""
         exported = json.loads(self.ask("stack", "export", "--stack", self.name))
         return list((exported.get("deployment") or {}).get("resources") or [])
 
     def needs(self) -> list[str]:
-        """The stack's images and operating systems, as options for `python -m sandbox up`.
+        """Return the stack's images and operating systems, as options for `python -m sandbox up`.
 
         Raises ToolError when its configuration has problems.
         """
@@ -118,8 +118,8 @@ class EngineStack:
             settings = checked(self.name, ROOT, io.StringIO(self.state()))
         if settings is None:
             raise ToolError(problems.getvalue().strip())
-        systems = dict.fromkeys(f"--os={one.os}" for one in settings.servers if one.os)
-        return [*(f"--image={one}" for one in settings.images), *systems]
+        systems = dict.fromkeys(f"--os={server.os}" for server in settings.servers if server.os)
+        return [*(f"--image={image}" for image in settings.images), *systems]
 
     def recover(self) -> None:
         """Clear what a killed run left behind."""
@@ -155,7 +155,7 @@ class EngineStack:
         return events.changes
 
     def plan(self) -> dict[str, Any]:
-        """What the next `up` would do, in the form of `pulumi preview --json`. Raises ToolError."""
+        """Return what the next `up` would do, in the form of `pulumi preview --json`. Raises ToolError."""
         command = [
             "pulumi",
             "preview",
@@ -176,7 +176,9 @@ class EngineStack:
             plan = {}
         if status != 0 or not plan:
             events = RunEvents()
-            diagnostics = [json.dumps({"diagnosticEvent": one}) for one in plan.get("diagnostics", ())]
+            diagnostics = [
+                json.dumps({"diagnosticEvent": diagnostic}) for diagnostic in plan.get("diagnostics", ())
+            ]
             for line in [*(diagnostics if plan else lines), *stderr.splitlines()]:
                 events.read(line)
             raise ToolError(failure("preview", self.name, events))
@@ -184,11 +186,11 @@ class EngineStack:
         return plan
 
     def ask(self, *words: str) -> str:
-        """The output of a short Pulumi command. Raises ToolError."""
+        """Return the output of a short Pulumi command. Raises ToolError."""
         return pulumi(self.environment, *words)
 
     def state(self) -> str:
-        """The state as JSON text, read from its file if it has one; `{}` for a stack without a state."""
+        """Return the state as JSON, read from its file if it has one; `{}` for a stack without a state."""
         directory = state_directory(self.environment.get("PULUMI_BACKEND_URL"))
         file = checkpoint_file(directory, self.name) if directory else None
         if file is not None:
@@ -196,7 +198,10 @@ class EngineStack:
         return self.ask("stack", "export", "--stack", self.name) if self.exists() else "{}"
 
     def deployment(self) -> dict[str, Any]:
-        """The state's resources, pending operations and manifest; empty for a stack without a state."""
+        """Return the state's resources, pending operations and manifest.
+
+        The result is empty for a stack without a state.
+        """
         directory = state_directory(self.environment.get("PULUMI_BACKEND_URL"))
         if directory is not None:
             file = checkpoint_file(directory, self.name)
@@ -209,7 +214,7 @@ class EngineStack:
             raise
 
     def config_options(self) -> list[str]:
-        """The options that tell Pulumi where the stack's config is."""
+        """Return the options that tell Pulumi where the stack's config is."""
         return ["--config-file", str(effective_config(self.name))] if self.in_checkout else []
 
 

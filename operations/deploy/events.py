@@ -86,11 +86,11 @@ class RunEvents:
         return None
 
     def unread(self) -> list[str]:
-        """The resources that a refresh could not read, each with the reason."""
+        """Return the resources that a refresh could not read, each with the reason."""
         return sorted({"".join(found) for line in self.log for found in _UNREAD.findall(line)})
 
     def causes(self) -> list[str]:
-        """Why the run failed: each distinct error with the resources that reported it."""
+        """Return why the run failed: each distinct error with the resources that reported it."""
         found = [
             f"{', '.join(names)}: {text}" if names and not text.startswith(tuple(names)) else text
             for text, names in self._errors.items()
@@ -148,6 +148,6 @@ def _without_frames(text: str) -> str:
 
 
 def _name(urn: str) -> str:
-    """The name of a resource; empty for the stack itself."""
+    """Return the name of a resource; empty for the stack itself."""
     parts = urn.split("::", 3)
     return parts[3] if len(parts) == 4 and parts[2] != "pulumi:pulumi:Stack" else ""

@@ -61,7 +61,10 @@ class Version:
 
     @property
     def is_plain(self) -> bool:
-        """Whether plain Pulumi has changed the stack since the copy. `written` is when that run began."""
+        """Return whether plain Pulumi has changed the stack since the copy.
+
+        `written` is when that run began.
+        """
         return self.by.endswith(PLAINLY)
 
     def __str__(self) -> str:
@@ -75,17 +78,17 @@ def parse_version(text: str) -> Version | None:
         if found["format"] > FORMAT:
             message = "a newer release of galera-swarm has deployed this stack"
             raise ToolError(message, "git pull, or galera-swarm update")
-        return Version(**{one.name: found[one.name] for one in fields(Version)})
+        return Version(**{field.name: found[field.name] for field in fields(Version)})
     except (ValueError, KeyError, TypeError):
         return None
 
 
 def newest(versions: Iterable[Version | None]) -> Version | None:
-    return max(filter(None, versions), key=lambda one: one.order, default=None)
+    return max(filter(None, versions), key=lambda version: version.order, default=None)
 
 
 def after(version: Version | None) -> int:
-    """`at` of the next version, whatever this workstation's clock says."""
+    """Return `at` of the next version, whatever this workstation's clock says."""
     return max(time.time_ns() // 10**6, version.at + 1 if version else 0)
 
 
@@ -103,10 +106,14 @@ class LocalState:
 
     @property
     def fingerprint(self) -> str:
-        """A digest that survives an unchanged `up`, and export and import, which may re-encrypt secrets."""
+        """Return a digest that survives an unchanged `up`, and export and import, which may re-encrypt
+        secrets.
+        """
         resources = sorted(
-            json.dumps([one["urn"], one.get("id"), one.get("modified"), bool(one.get("delete"))])
-            for one in self._managed
+            json.dumps(
+                [resource["urn"], resource.get("id"), resource.get("modified"), bool(resource.get("delete"))]
+            )
+            for resource in self._managed
         )
         outputs = re.sub(
             r'"ciphertext": "[^"]*"', "", json.dumps(stack_outputs(self.deployment), sort_keys=True)
@@ -120,7 +127,12 @@ class LocalState:
     @property
     def born(self) -> str:
         return next(
-            (one.get("created", "") for one in self.resources if one["type"] == "pulumi:pulumi:Stack"), ""
+            (
+                resource.get("created", "")
+                for resource in self.resources
+                if resource["type"] == "pulumi:pulumi:Stack"
+            ),
+            "",
         )
 
     @property
@@ -130,7 +142,9 @@ class LocalState:
 
     @property
     def backend(self) -> str:
-        """As in `Version`, without the URL's options and credentials, which differ between users."""
+        """Return the backend as in `Version`, without the URL's options and credentials, which differ between
+        users.
+        """
         url = "" if self._history else backend_in_use(self.environment).partition("?")[0].rstrip("/")
         return re.sub(r"(?<=://)[^/]*@", "", url)
 
@@ -140,12 +154,12 @@ class LocalState:
         return _digest(file.read_bytes() if file.exists() else b"")
 
     def is_copied_as(self, version: Version | None) -> bool:
-        """Whether that copy needs no renewal."""
+        """Return whether that copy needs no renewal."""
         own = (self.fingerprint, self.backend, self.stack_file)
         return version is not None and own == (version.fingerprint, version.backend, version.stack_file)
 
     def is_outdated_by(self, version: Version | None) -> bool:
-        """Whether the copy has changes that this state lacks."""
+        """Return whether the copy has changes that this state lacks."""
         if version is None or version.born < self.born:
             return False
         if version.fingerprint == self.fingerprint:
@@ -159,7 +173,7 @@ class LocalState:
         return not self._has_had(version.fingerprint)
 
     def is_included_in(self, version: Version) -> bool:
-        """Whether that copy descends from this state, or is of a stack that was created later."""
+        """Return whether that copy descends from this state, or is of a stack that was created later."""
         return self.born < version.born or self.fingerprint in version.earlier
 
     def remember(self, fingerprint: str) -> None:
@@ -171,9 +185,9 @@ class LocalState:
             unfinished.replace(self._history)
 
     def _has_had(self, fingerprint: str) -> bool:
-        """Under any name, since the stack may have been renamed. No two stacks share a fingerprint."""
+        """Search under any name, since the stack may have been renamed. No two stacks share a fingerprint."""
         files = self._history.parent.glob("*") if self._history else ()
-        return any(fingerprint in one.read_text().split() for one in files if one.suffix != ".new")
+        return any(fingerprint in file.read_text().split() for file in files if file.suffix != ".new")
 
     def _remembered(self) -> list[str]:
         return self._history.read_text().split() if self._history and self._history.exists() else []
@@ -185,8 +199,8 @@ class LocalState:
 
     @property
     def _managed(self) -> list[Mapping[str, Any]]:
-        """The resources without the stack's reference to itself, which each run reads again."""
-        return [one for one in self.resources if not one["type"].startswith("pulumi:pulumi:")]
+        """Return the resources without the stack's reference to itself, which each run reads again."""
+        return [resource for resource in self.resources if not resource["type"].startswith("pulumi:pulumi:")]
 
 
 def _digest(content: bytes) -> str:
@@ -194,12 +208,12 @@ def _digest(content: bytes) -> str:
 
 
 def local_state(stack: EngineStack) -> LocalState:
-    """The stack's state as it is now. Raises ToolError."""
+    """Return the stack's state as it is now. Raises ToolError."""
     return LocalState(stack.name, stack.deployment(), stack.environment)
 
 
 def other_keys(name: str) -> list[str]:
-    """The key files that the stack file names or implies."""
+    """Return the key files that the stack file names or implies."""
     file, generated = stack_config(name), f".secrets/{name.rpartition('/')[2]}"
     named = [*key_files_of(file), ssh_key_file_of(file), f"{generated}/ssh_ed25519", f"{generated}/ssh_rsa"]
     return list(dict.fromkeys(filter(None, named)))

@@ -10,7 +10,7 @@ from tools.checkout import IS_OWN_PROGRAM, ROOT, VENV
 
 
 def python(module: str, *words: str) -> list[str]:
-    """The command line that runs a module in the project's virtual environment."""
+    """Return the command line that runs a module in the project's virtual environment."""
     # With -P, a user's package such as `tools` in the working directory does not hide ours.
     return [str(VENV / "bin" / "python"), *["-P"] * IS_OWN_PROGRAM, "-m", module, *words]
 

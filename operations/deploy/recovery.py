@@ -54,7 +54,7 @@ def recover(stack: str, environment: Mapping[str, str]) -> None:
 
 
 def recover_shared(stack: str, environment: Mapping[str, str], *, release: bool) -> None:
-    """`recover` for a shared backend. release: Pulumi's own lock is known to belong to a dead run."""
+    """Run `recover` for a shared backend. With `release`, Pulumi's own lock belongs to a dead run."""
     with step("cleaning up after an interrupted run", 5):
         if release:
             with suppress(ToolError):  # Pulumi Cloud fails if no update is running
@@ -85,7 +85,7 @@ def take_back(
 
 
 def stacks_with_resources(directory: Path) -> list[str]:
-    """The stacks in a state directory that have resources or pending operations."""
+    """Return the stacks in a state directory that have resources or pending operations."""
     return [file.stem for file in sorted((directory / "stacks" / PROJECT).glob("*.json")) if _holds(file)]
 
 
@@ -99,7 +99,7 @@ def _holds(file: Path) -> bool:
         return True
     # What a refused first run leaves exists only in the state.
     state_only = r"pulumi:|galera-swarm:|pulumi-python:dynamic/(pki|secrets|changes):"
-    kinds = (one.get("type", "") for one in latest(checkpoint).get("resources") or ())
+    kinds = (resource.get("type", "") for resource in latest(checkpoint).get("resources") or ())
     return any(not re.match(state_only, kind) for kind in kinds) or bool(pending_operations(checkpoint))
 
 

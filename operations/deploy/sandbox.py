@@ -24,7 +24,9 @@ def sandbox(*words: str) -> None:
 
 
 def is_ready(stack: str) -> bool:
-    """Whether the sandbox is as it was after the stack's last successful `up`, so that it needs no start."""
+    """Return whether the sandbox is as it was after the stack's last successful `up`, so that it needs no
+    start.
+    """
     stamp = STAMPS / f"sandbox-{stack}"
     return stamp.exists() and _api_listens(stack) and stamp.read_text() == _situation(stack)
 
@@ -36,7 +38,7 @@ def record_ready(stack: str) -> None:
 
 
 def has_plain_servers() -> bool:
-    """Whether the sandbox has servers of `sandbox plain`, on which a stack of any project may run."""
+    """Return whether the sandbox has servers of `sandbox plain`, on which a stack of any project may run."""
     return bool(_containers("--all", "--filter=label=galera-swarm.plain"))
 
 
@@ -46,8 +48,10 @@ def _containers(*options: str) -> str:
 
 
 def _situation(stack: str) -> str:
-    """A hash of the running containers, and of all that decides which images the stack needs."""
-    files = (one for name in ("settings", "sandbox") for one in (SOURCE / name).rglob("*") if one.is_file())
+    """Return a hash of the running containers, and of all that decides which images the stack needs."""
+    files = (
+        path for name in ("settings", "sandbox") for path in (SOURCE / name).rglob("*") if path.is_file()
+    )
     code = sorted(f"{file} {file.stat().st_mtime_ns}" for file in files if file.suffix != ".pyc")
     return fingerprint(_containers(f"--filter=label={LABEL}"), stack_config(stack), *code)
 

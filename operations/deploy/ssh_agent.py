@@ -47,7 +47,7 @@ def unlocked_keys(stack: str) -> Iterator[None]:
 
 
 def _locked(stack: str) -> list[str]:
-    files = dict.fromkeys(str(ROOT / os.path.expanduser(one)) for one in key_files_of(stack_config(stack)))
+    files = dict.fromkeys(str(ROOT / os.path.expanduser(path)) for path in key_files_of(stack_config(stack)))
     return [file for file in files if _has_passphrase(file)]
 
 

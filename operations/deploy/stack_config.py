@@ -25,7 +25,10 @@ _BEFORE_CONTENT = re.compile(r"(?:[ \t]*(?:[#%][^\n]*)?\n)*---[ \t]*(?:#[^\n]*)?
 
 
 def effective_config(stack: str) -> Path:
-    """Pulumi's copy of a stack's config, brought up to date. Raises ToolError when the stack has none."""
+    """Return Pulumi's copy of a stack's config, brought up to date.
+
+    Raises ToolError when the stack has none.
+    """
     shared, copy = stack_config(stack), DIRECTORY / f"Pulumi.{stack}.yaml"
     if not shared.exists():
         message = f"the stack {stack} has no config: there is no {shared.name}"
@@ -43,7 +46,7 @@ def effective_config(stack: str) -> Path:
 
 
 def without_unused_encryption(edited: str, stack: str) -> str:
-    """An edited copy for the shared file, which gets a salt only once a value is encrypted with it."""
+    """Return an edited copy for the shared file, which gets a salt only once a value is encrypted with it."""
     is_needed = "secure:" in edited or _ENCRYPTION.search(text_of(stack_config(stack)))
     return edited if is_needed else _ENCRYPTION.sub("", edited)
 
@@ -63,15 +66,18 @@ def save(stack: str, text: str) -> None:
 
 
 def project_directory() -> Path:
-    """The directory of the copies. Pulumi treats it as the project directory, so a stack that is created here
-    writes no salt into the shared files."""
+    """Return the directory of the copies.
+
+    Pulumi treats it as the project directory, so a stack that is created here writes no salt into the shared
+    files.
+    """
     DIRECTORY.mkdir(parents=True, exist_ok=True)
     _write(DIRECTORY / "Pulumi.yaml", (ROOT / "Pulumi.yaml").read_text())
     return DIRECTORY
 
 
 def with_encryption_of(before: str, shared: str) -> str:
-    """The shared config with the previous copy's encryption lines, unless it has its own."""
+    """Return the shared config with the previous copy's encryption lines, unless it has its own."""
     if _ENCRYPTION.search(shared):
         return shared
     start = _BEFORE_CONTENT.match(shared)
@@ -80,12 +86,12 @@ def with_encryption_of(before: str, shared: str) -> str:
 
 
 def encryption_of(text: str) -> str:
-    """The lines of a config that describe its secrets provider."""
+    """Return the lines of a config that describe its secrets provider."""
     return "".join(found.group(0).rstrip("\n") + "\n" for found in _ENCRYPTION.finditer(text))
 
 
 def _salt_of_others(text: str) -> bool:
-    """Whether a config has a salt, but nothing that is encrypted with it.
+    """Return whether a config has a salt, but nothing that is encrypted with it.
 
     `pulumi new` leaves such a salt, and so does creating a stack without `tools/run`. Pulumi would reject it
     under the checkout's passphrase.
@@ -94,7 +100,7 @@ def _salt_of_others(text: str) -> bool:
 
 
 def text_of(shared: Path) -> str:
-    """The text of a config file, decoded according to its byte order mark and with Unix line endings."""
+    """Return the text of a config file, decoded by its byte order mark and with Unix line endings."""
     raw = shared.read_bytes()
     encoding = "utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
     try:

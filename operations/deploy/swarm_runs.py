@@ -20,7 +20,7 @@ Resources = Sequence[Mapping[str, Any]]
 def refresh(
     stack: EngineStack, *options: str, verbose: bool, events: RunEvents | None = None
 ) -> Mapping[str, int]:
-    """`pulumi refresh`; returns the changes by operation. Raises ToolError.
+    """Run `pulumi refresh`, and return the changes by operation. Raises ToolError.
 
     The Docker provider mistakes a lost connection for a deleted config, secret or network. The next `up`
     would try to create what exists, so such a refresh is undone.
@@ -40,8 +40,12 @@ def refresh(
 
 
 def swarm_provider(resources: Resources) -> Mapping[str, Any] | None:
-    """The inputs of the Docker provider that reaches the swarm; None before there is a swarm."""
-    providers = [one.get("inputs") or {} for one in resources if one.get("type") == "pulumi:providers:docker"]
+    """Return the inputs of the Docker provider that reaches the swarm; None before there is a swarm."""
+    providers = [
+        resource.get("inputs") or {}
+        for resource in resources
+        if resource.get("type") == "pulumi:providers:docker"
+    ]
     return next((inputs for inputs in providers if str(inputs.get("host")).startswith("ssh://")), None)
 
 
