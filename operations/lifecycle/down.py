@@ -92,7 +92,10 @@ def _release_sandbox(name: str, *, force: bool) -> None:
 
 
 def _is_known(stack: EngineStack) -> bool:
-    """Whether the backend knows the stack. Raises ToolError if not, unless its servers cost nothing."""
+    """Return whether the backend knows the stack.
+
+    Raises ToolError if not, unless its servers cost nothing.
+    """
     is_known = shutil.which("pulumi", path=stack.environment["PATH"]) is not None and stack.exists()
     if not stack.local and not is_known:
         backend = stack.environment.get("PULUMI_BACKEND_URL") or "the backend you are logged in to"
@@ -109,7 +112,7 @@ def _is_known(stack: EngineStack) -> bool:
 
 def _refuse_to_forget(name: str, resources: Resources) -> None:
     """Refuse if backups in a bucket would outlive the only copy of their generated password."""
-    root = next((one for one in resources if one.get("type") == "pulumi:pulumi:Stack"), {})
+    root = next((resource for resource in resources if resource.get("type") == "pulumi:pulumi:Stack"), {})
     backup = (root.get("outputs") or {}).get("backup") or {}
     if backup.get("kind") != "s3" or not backup.get("ownPassword", True):  # missing in older stacks
         return
@@ -125,7 +128,7 @@ def _refuse_to_forget(name: str, resources: Resources) -> None:
 
 def refuse_other_providers(name: str, resources: Resources) -> None:
     """`down` cannot keep the data if the user's program also created the servers or their disks."""
-    packages = {one["type"].partition(":")[0] for one in resources if one.get("custom")}
+    packages = {resource["type"].partition(":")[0] for resource in resources if resource.get("custom")}
     if others := sorted(packages - {"pulumi", "pulumi-python", "docker", "command"}):
         message = (
             f"stack {name} also has resources of {', '.join(others)}, which may be the servers with its data;"
@@ -138,7 +141,7 @@ def refuse_other_providers(name: str, resources: Resources) -> None:
 
 
 def _others_in_the_sandbox(name: str) -> list[str]:
-    """The other stacks of this checkout whose servers are in the sandbox."""
+    """Return the other stacks of this checkout whose servers are in the sandbox."""
     directory = state_directory(checkout_backend())
     found = stacks_with_resources(directory) if directory else []
     return [other for other in found if other != name and is_local(other)]
@@ -153,7 +156,9 @@ def _destroy(
     keeps_data: bool,
     verbose: bool,
 ) -> None:
-    urns = {one["urn"].split("::")[-1]: one["urn"] for one in resources if one.get("protect")}
+    urns = {
+        resource["urn"].split("::")[-1]: resource["urn"] for resource in resources if resource.get("protect")
+    }
     guard = urns.pop("destroy-guard", None)
     if protected := sorted(urns):
         message = f"servers.protect keeps {', '.join(protected)} from being deleted; nothing was changed"
@@ -212,7 +217,7 @@ def _refresh_and_destroy(
     stack: EngineStack, resources: Resources, *, verbose: bool, retries: int = 2
 ) -> None:
     try:
-        swarm_runs.refresh(stack, *(f"--exclude=**/{one}::*" for one in CHECKS), verbose=verbose)
+        swarm_runs.refresh(stack, *(f"--exclude=**/{check}::*" for check in CHECKS), verbose=verbose)
         stack.change("destroy", verbose=verbose)
     except ToolError as exc:
         if retries and _SLOW_CONTAINER in exc.problem:

@@ -60,7 +60,7 @@ def locked(stack: EngineStack, purpose: str) -> Iterator[Locked]:
         except LockedError as exc:
             raise ToolError(str(exc)) from exc
         # A server that the state does not know may belong to another stack, which the preflight reports.
-        versions = [parse_version(one.text) for one in lock.held] if known else []
+        versions = [parse_version(session.text) for session in lock.held] if known else []
         if known and not lock.held:
             _refuse_without_access(stack.name, lock)
             lock.late_check = lambda texts: refuse_outdated(state, newest(map(parse_version, texts)))
@@ -78,7 +78,7 @@ def locked(stack: EngineStack, purpose: str) -> Iterator[Locked]:
 
 @contextmanager
 def changing(stack: EngineStack, purpose: str) -> Iterator[Callable[[], None]]:
-    """Around Pulumi runs: locks, cleans up after a killed run, and renews the copy. Raises ToolError.
+    """Wrap Pulumi runs: take the lock, clean up after a killed run, and renew the copy. Raises ToolError.
 
     Yields a function to call before the first change.
     """
@@ -86,7 +86,7 @@ def changing(stack: EngineStack, purpose: str) -> Iterator[Callable[[], None]]:
         lock = held.lock
         stack.recover()
         if held.state.backend and held.state.deployment and lock.held:
-            is_abandoned = any(one.answer == "abandoned" for one in lock.held)
+            is_abandoned = any(session.answer == "abandoned" for session in lock.held)
             if is_abandoned or held.state.deployment.get("pending_operations"):
                 recover_shared(stack.name, stack.environment, release=is_abandoned)
         lock.send("running")
@@ -143,14 +143,14 @@ def _finish(stack: EngineStack, held: Locked, purpose: str, *, succeeded: bool) 
 
 def _holds_a_personal_key(state: LocalState) -> bool:
     """Until one complete `up`, a state of an earlier release has the user's key, which no server may get."""
-    is_existing = any(one["type"] == EXISTING for one in state.resources)
-    ours = [one for one in state.resources if one["type"].startswith("pulumi-python:dynamic/")]
+    is_existing = any(resource["type"] == EXISTING for resource in state.resources)
+    ours = [resource for resource in state.resources if resource["type"].startswith("pulumi-python:dynamic/")]
     return is_existing and bool(re.search(r'"privateKey": \{', json.dumps(ours)))
 
 
 def _refuse_without_access(name: str, lock: ServerLock) -> None:
     """Lost servers block nothing. Servers that refuse the key may have a newer key, and a newer state."""
-    denied = [one for one in lock.sessions if one.is_denied]
+    denied = [session for session in lock.sessions if session.is_denied]
     if denied and not TAKING_ALL_AWAY.items() <= os.environ.items():
         message = f"no server of stack {name} accepts your SSH key ({denied[0].text}); nothing was changed"
         remedy = (
@@ -164,9 +164,9 @@ def _refuse_without_access(name: str, lock: ServerLock) -> None:
 
 
 def _listed(stack: EngineStack) -> list[Server]:
-    """The existing servers of the stack file, for the first `up`. Its problems are reported later."""
+    """Return the existing servers of the stack file, for the first `up`. Its problems are reported later."""
     from operations.state_copy.first_contact import listed
 
     with suppress(OperationError, TypeError):
-        return [{"hostname": name, **one.as_output()} for name, one in listed(stack.name).items()]
+        return [{"hostname": name, **server.as_output()} for name, server in listed(stack.name).items()]
     return []

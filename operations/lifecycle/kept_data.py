@@ -24,31 +24,47 @@ Resources = Sequence[Mapping[str, Any]]
 
 
 def volumes_of(resources: Resources) -> list[str]:
-    """The volumes that the stack's services mount; none where the servers are cancelled with them."""
-    if not any(one.get("type") == _EXISTING for one in resources):
+    """Return the volumes that the stack's services mount; none where the servers are cancelled with them."""
+    if not any(resource.get("type") == _EXISTING for resource in resources):
         return []
-    services = [one.get("inputs") or {} for one in resources if one.get("type") == _SERVICE]
-    specs = [(one.get("taskSpec") or {}).get("containerSpec") or {} for one in services]
+    services = [resource.get("inputs") or {} for resource in resources if resource.get("type") == _SERVICE]
+    specs = [(service.get("taskSpec") or {}).get("containerSpec") or {} for service in services]
     mounts = [mount for spec in specs for mount in spec.get("mounts") or ()]
-    return sorted({one["source"] for one in mounts if one.get("type") == "volume" and one.get("source")})
+    return sorted(
+        {mount["source"] for mount in mounts if mount.get("type") == "volume" and mount.get("source")}
+    )
 
 
 def repository_of(resources: Resources) -> str:
-    """SERVER:PATH of a backup repository on an existing server, also while backups are off; else empty."""
-    root = next((one for one in resources if one.get("type") == "pulumi:pulumi:Stack"), {})
+    """Return SERVER:PATH of a backup repository on an existing server, also while backups are off; else
+    empty.
+    """
+    root = next((resource for resource in resources if resource.get("type") == "pulumi:pulumi:Stack"), {})
     backup = (root.get("outputs") or {}).get("backup") or {}
-    is_kept = backup.get("kind") == "directory" and any(one.get("type") == _EXISTING for one in resources)
+    is_kept = backup.get("kind") == "directory" and any(
+        resource.get("type") == _EXISTING for resource in resources
+    )
     return str(backup["place"]) if is_kept else ""
 
 
 def can_start_again(resources: Resources) -> bool:
-    """Whether a later `up` can use kept data: that needs the first member's machine and the same names."""
-    servers = [one["outputs"] for one in resources if one.get("type") == _EXISTING and one.get("outputs")]
-    firsts = [
-        one["outputs"]["ssh_of_members"][0] for one in resources if one.get("type") == _INITIAL_BOOTSTRAP
+    """Return whether a later `up` can use kept data: that needs the first member's machine and the same
+    names.
+    """
+    servers = [
+        resource["outputs"]
+        for resource in resources
+        if resource.get("type") == _EXISTING and resource.get("outputs")
     ]
-    has_first = {one["ssh"]["hostKey"] for one in firsts} <= {one["ssh"]["hostKey"] for one in servers}
-    return has_first and all(all(one["record"]["order"]) for one in servers if "record" in one)
+    firsts = [
+        resource["outputs"]["ssh_of_members"][0]
+        for resource in resources
+        if resource.get("type") == _INITIAL_BOOTSTRAP
+    ]
+    has_first = {server["ssh"]["hostKey"] for server in firsts} <= {
+        server["ssh"]["hostKey"] for server in servers
+    }
+    return has_first and all(all(server["record"]["order"]) for server in servers if "record" in server)
 
 
 def keep_passwords(stack: EngineStack) -> None:
@@ -63,12 +79,12 @@ def keep_passwords(stack: EngineStack) -> None:
 
 
 def generated_passwords(resources: Resources) -> dict[str, str]:
-    """The generated passwords that the data needs, by config key, from a decrypted state."""
+    """Return the generated passwords that the data needs, by config key, from a decrypted state."""
     found = {}
-    for one in resources:
-        outputs = one.get("outputs") or {}
-        if one["type"] == "pulumi:pulumi:Stack" and (outputs.get("backup") or {}).get("ownPassword"):
+    for resource in resources:
+        outputs = resource.get("outputs") or {}
+        if resource["type"] == "pulumi:pulumi:Stack" and (outputs.get("backup") or {}).get("ownPassword"):
             found["backup.password"] = outputs["backupPassword"]
-        elif of_members := _MEMBERS_PASSWORD.search(one["urn"]):
+        elif of_members := _MEMBERS_PASSWORD.search(resource["urn"]):
             found[f"database.{of_members[1]}Password"] = outputs["result"]
     return {key: json.loads(secret["plaintext"]) for key, secret in found.items()}

@@ -18,7 +18,7 @@ def name_other_services(stack: str, resources: Sequence[Mapping[str, Any]]) -> N
 
     Docker refuses to delete a network, secret or config in use, and by then the database would be gone.
     """
-    ours = {one.get("id") for one in resources if one["type"].startswith("docker:")}
+    ours = {resource.get("id") for resource in resources if resource["type"].startswith("docker:")}
     provider = swarm_provider(resources)
     if not ours or not provider:
         return
@@ -26,16 +26,16 @@ def name_other_services(stack: str, resources: Sequence[Mapping[str, Any]]) -> N
     if services is None:
         say("warning: the swarm's services could not be listed; any that you deployed there end with it")
         return
-    others = [one["Spec"] for one in services if one["ID"] not in ours]
+    others = [service["Spec"] for service in services if service["ID"] not in ours]
     if not others:
         return
     found = f"the swarm also runs services that stack {stack} did not deploy: {_names(others)}"
-    if using := [one for one in others if ours & _used_by(one)]:
+    if using := [service for service in others if ours & _used_by(service)]:
         message = (
             f"{found}. The stack's network, secrets or configs are in use by {_names(using)}; nothing was"
             " changed"
         )
-        removals = sorted({f"galera-swarm docker --stack {stack} {_removal(one)}" for one in using})
+        removals = sorted({f"galera-swarm docker --stack {stack} {_removal(service)}" for service in using})
         raise ToolError(message, f"save their data, then: {'; '.join(removals)}")
     say(f"warning: {found}. They end with the swarm; on ordered servers, their volumes are deleted too.")
 
@@ -44,14 +44,14 @@ def _used_by(spec: Mapping[str, Any]) -> set[str]:
     task = spec["TaskTemplate"]
     container = task.get("ContainerSpec") or {}
     return {
-        *(one["Target"] for one in task.get("Networks") or spec.get("Networks") or ()),
-        *(one["SecretID"] for one in container.get("Secrets") or ()),
-        *(one["ConfigID"] for one in container.get("Configs") or ()),
+        *(network["Target"] for network in task.get("Networks") or spec.get("Networks") or ()),
+        *(secret["SecretID"] for secret in container.get("Secrets") or ()),
+        *(config["ConfigID"] for config in container.get("Configs") or ()),
     }
 
 
 def _names(specs: Sequence[Mapping[str, Any]]) -> str:
-    return ", ".join(sorted(one["Name"] for one in specs))
+    return ", ".join(sorted(spec["Name"] for spec in specs))
 
 
 def _removal(spec: Mapping[str, Any]) -> str:
