@@ -102,8 +102,8 @@ def _send(manager: Alertmanager, kinds: list[str]) -> dict[str, str]:
         if failed := waiting & set(seen.failed - before.failed):
             reasons = {kind: why for kind, why in _logged_errors(manager, now).items() if kind in failed}
     is_silenced = any(
-        one["labels"] == alert["labels"] and one["status"]["silencedBy"]
-        for one in manager.api("GET", "alerts")
+        listed_alert["labels"] == alert["labels"] and listed_alert["status"]["silencedBy"]
+        for listed_alert in manager.api("GET", "alerts")
     )
     fallback = "a silence in Alertmanager matches the alert" if is_silenced else "no answer in time"
     return {kind: reasons.get(kind, fallback) for kind in waiting}
@@ -122,7 +122,10 @@ def _logged_errors(manager: Alertmanager, since: int) -> Mapping[str, str]:
 
 
 def reasons_in(log: str) -> dict[str, str]:
-    """The last error of each integration in Alertmanager's log. URLs are left out: they may hold a key."""
+    """Return the last error of each integration in Alertmanager's log.
+
+    URLs are left out: they may hold a key.
+    """
     found = {}
     for line in log.splitlines():
         if not (error := _ERROR.search(line)):

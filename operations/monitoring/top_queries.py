@@ -44,7 +44,7 @@ class Query:
 def top_queries(
     outputs: Outputs, password: str, *, seconds: int, everything: bool
 ) -> tuple[list[Query], list[str]]:
-    """The queries, slowest first, and the members that are left out. Raises OperationError.
+    """Return the queries, slowest first, and the members that are left out. Raises OperationError.
 
     It counts since each member started, or during the next `seconds`.
     """
@@ -61,7 +61,7 @@ def top_queries(
 
 
 def ranked(members: Sequence[tuple[Counts, Counts]], *, everything: bool) -> list[Query]:
-    """What was added between two readings of each member, summed."""
+    """Return what was added between two readings of each member, summed."""
     sums: dict[tuple[str | None, str | None, str], list[int]] = {}
     for before, after in members:
         for key, counts in after.items():
@@ -75,37 +75,37 @@ def ranked(members: Sequence[tuple[Counts, Counts]], *, everything: bool) -> lis
         for (database, digest, text), (taken, calls, examined) in sums.items()
         if calls and (everything or digest is None or database not in _NOT_THE_USERS)
     ]
-    return sorted(found, key=lambda one: -one.seconds)
+    return sorted(found, key=lambda query: -query.seconds)
 
 
 def table(queries: Sequence[Query], limit: int) -> Part:
-    """The first `limit` queries as a table."""
+    """Return the first `limit` queries as a table."""
     if not queries:
         return "No statement was recorded in a database of yours. --all also shows sessions without one."
-    whole = sum(one.seconds for one in queries) or 1.0
+    whole = sum(query.seconds for query in queries) or 1.0
     numbers = {"TOTAL": 12, "SHARE": 5, "CALLS": 9, "MEAN": 9, "ROWS/CALL": 9}
     optional = ("CALLS", "DATABASE", "MEAN", "SHARE", "ROWS/CALL")
     listed = Table(
         *numbers, "DATABASE", "QUERY", right=list(numbers), widths=numbers, wrapped="QUERY", optional=optional
     )
-    for one in queries[:limit]:
-        total = (_time(one.seconds), f"{one.seconds / whole:.1%}", str(one.calls))
-        each = (_time(one.seconds / one.calls), str(one.rows_examined // one.calls))
-        listed.add_row(*total, *each, printable(one.database or "-"), printable(one.text))
+    for query in queries[:limit]:
+        total = (_time(query.seconds), f"{query.seconds / whole:.1%}", str(query.calls))
+        each = (_time(query.seconds / query.calls), str(query.rows_examined // query.calls))
+        listed.add_row(*total, *each, printable(query.database or "-"), printable(query.text))
     return listed
 
 
 def document(queries: Sequence[Query], limit: int) -> dict[str, Any]:
-    """The first `limit` queries as JSON (docs/reference/json.md)."""
+    """Return the first `limit` queries as JSON (docs/reference/json.md)."""
     listed = [
         {
-            "database": one.database,
-            "query": one.text,
-            "seconds": one.seconds,
-            "calls": one.calls,
-            "rowsExamined": one.rows_examined,
+            "database": query.database,
+            "query": query.text,
+            "seconds": query.seconds,
+            "calls": query.calls,
+            "rowsExamined": query.rows_examined,
         }
-        for one in queries[:limit]
+        for query in queries[:limit]
     ]
     return {"format": 1, "queries": listed}
 
@@ -115,11 +115,11 @@ def _time(seconds: float) -> str:
 
 
 def _read_all(outputs: Outputs, password: str) -> tuple[dict[str, Counts], dict[str, str]]:
-    """The counts of each member that can be read, and the reason for each other member."""
+    """Return the counts of each member that can be read, and the reason for each other member."""
     members = members_of(outputs)
-    ports = {one["member"]: int(one["port"]) for one in outputs["database"]["endpoints"]}
+    ports = {endpoint["member"]: int(endpoint["port"]) for endpoint in outputs["database"]["endpoints"]}
     with ThreadPoolExecutor(max_workers=len(members)) as pool:
-        answers = list(pool.map(lambda one: _read(one, ports[one.name], password), members))
+        answers = list(pool.map(lambda member: _read(member, ports[member.name], password), members))
     if all(answer is None for answer in answers):
         message = (
             "query statistics are off; set database.queryStatistics: true and run `galera-swarm up`, which"
@@ -139,7 +139,7 @@ def _read_all(outputs: Outputs, password: str) -> tuple[dict[str, Counts], dict[
 
 
 def _read(member: Member, port: int, password: str) -> Counts | str | None:
-    """A member's counts, or why it does not answer, or None if it collects none."""
+    """Return a member's counts, or why it does not answer, or None if it collects none."""
     try:
         with (
             connect(member.target, deadline_seconds=SSH_SECONDS) as server,
