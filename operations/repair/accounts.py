@@ -17,7 +17,7 @@ _ALL_EXPIRED = "ERROR 1820"
 
 
 def plan_accounts(host: Host, member: str, has: Inventory, root: Callable[[], str]) -> Plan:
-    """The repair of our own accounts on one member, if any is due."""
+    """Return the repair of our own accounts on one member, if any is due."""
     if _has_new_root_password(has):
         return Plan(faults=[_ROOT_IS_KEPT])
     if has.failure and not has.failure.startswith(_ALL_EXPIRED):
@@ -40,8 +40,11 @@ def _has_new_root_password(has: Inventory) -> bool:
 
 
 def _due(has: Inventory) -> dict[str, str]:
-    """What is wrong with each account. Earlier releases left them subject to default_password_lifetime."""
-    expiring = (one.name for one in has.own if has.accounts.get(one.name) != "permanent")
+    """Return what is wrong with each account.
+
+    Earlier releases left them subject to default_password_lifetime.
+    """
+    expiring = (account.name for account in has.own if has.accounts.get(account.name) != "permanent")
     state = "may have expired" if has.failure else "is not exempt from password expiry"
     return dict.fromkeys(expiring, state) | {account.name: wrong for account, wrong in has.faults()}
 
@@ -70,12 +73,12 @@ def repair_accounts(
         has = take_inventory(session, service, has.declared)
         faults |= {account.name: wrong for account, wrong in has.faults()}
     names = {*faults, *_due(has)}
-    due = [one for one in has.own if one.name in names and one.name in (only or names)]
+    due = [account for account in has.own if account.name in names and account.name in (only or names)]
     if has.failure:
         yield from (f"could not repair the account {name}: {has.failure}" for name in faults)
     if has.failure or not due:
         return
-    scripts = {one.name: ";\n".join(_statements(one, has, password)) for one in due}
+    scripts = {account.name: ";\n".join(_statements(account, has, password)) for account in due}
     errors = {name: failure_of(administer(session, service, script)) for name, script in scripts.items()}
     after = take_inventory(session, service, has.declared)
     left = {account.name: wrong for account, wrong in after.faults()}

@@ -15,10 +15,20 @@ Resource = Mapping[str, Any]
 
 
 def resources_of(server: str, resources: Sequence[Resource]) -> list[Resource]:
-    """The commands that ran on a server, and the other resources that carry its ID, in the state's order."""
-    current = [one for one in resources if one.get("inputs") and not one.get("delete")]
-    ids = [one["inputs"]["triggers"] for one in current if one["urn"].endswith(f"::{server}-preparation")]
-    return [one for one in current if (one["inputs"].get("triggers") or [_server_id(one)]) in ids]
+    """Return the commands that ran on a server, and the other resources that carry its ID, in the state's
+    order.
+    """
+    current = [resource for resource in resources if resource.get("inputs") and not resource.get("delete")]
+    ids = [
+        resource["inputs"]["triggers"]
+        for resource in current
+        if resource["urn"].endswith(f"::{server}-preparation")
+    ]
+    return [
+        resource
+        for resource in current
+        if (resource["inputs"].get("triggers") or [_server_id(resource)]) in ids
+    ]
 
 
 def _server_id(resource: Resource) -> object:
@@ -42,5 +52,7 @@ def node_repair(fault: Fault, diagnosis: Diagnosis, resources: Sequence[Resource
         fault=f"{server}: {fault.problem}",
         action="it becomes a node as declared, and keeps its data",
         carry_out=remove_former_nodes,
-        refresh=[one["urn"] for one in own if one["type"] == _NODE or "volume" in one["inputs"]],
+        refresh=[
+            resource["urn"] for resource in own if resource["type"] == _NODE or "volume" in resource["inputs"]
+        ],
     )

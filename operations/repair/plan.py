@@ -35,14 +35,14 @@ class Plan:
 
     def add(self, other: "Plan") -> None:
         """Several servers may report the same finding, which is kept once."""
-        self.repairs = [*{one.fault: one for one in (*self.repairs, *other.repairs)}.values()]
+        self.repairs = [*{repair.fault: repair for repair in (*self.repairs, *other.repairs)}.values()]
         self.faults = [*dict.fromkeys([*self.faults, *other.faults])]
         self.unchecked += other.unchecked
 
     def lines(self) -> Iterator[str]:
-        """The same text for `preview` and for `up`; nothing for an empty plan."""
+        """Yield the same text for `preview` and for `up`; nothing for an empty plan."""
         sections = {
-            "Planned repairs:": [f"{one.fault}; {one.action}" for one in self.repairs],
+            "Planned repairs:": [f"{repair.fault}; {repair.action}" for repair in self.repairs],
             "Not repaired automatically:": self.faults,
             "Not checked, and therefore not repaired:": self.unchecked,
         }
@@ -51,6 +51,8 @@ class Plan:
                 yield from (title, *(f"  ! {printable(entry)}" for entry in entries), "")
 
     def missing(self) -> list[str]:
-        """For a plan that was made after `up`: the work that is not done."""
-        left = (f"not repaired: {one.fault}" for one in self.repairs)
-        return [*map(printable, [*left, *self.faults, *(f"not checked: {one}" for one in self.unchecked)])]
+        """Return the work that is not done, for a plan that was made after `up`."""
+        left = (f"not repaired: {repair.fault}" for repair in self.repairs)
+        return [
+            *map(printable, [*left, *self.faults, *(f"not checked: {subject}" for subject in self.unchecked)])
+        ]
