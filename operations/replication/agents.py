@@ -31,12 +31,12 @@ class Agents:
         return reach_agent(target, service, seconds=SSH_SECONDS, server=server)
 
     def holder(self) -> AgentReport | None:
-        """None if the stack has no agents. Raises OperationError if none of them is in charge."""
+        """Return None if the stack has no agents. Raises OperationError if none of them is in charge."""
 
         def poll() -> AgentReport | NotYet | None:
             with ThreadPoolExecutor(len(self._services)) as pool:
                 reports = list(pool.map(self._ask, self._services))
-            if not self._are_declared and all(one.state == "absent" for one in reports):
+            if not self._are_declared and all(report.state == "absent" for report in reports):
                 return None
             report = holders_report(reports)
             return report if report.server else NotYet("; ".join(report.problems))
@@ -48,7 +48,7 @@ class Agents:
         return Patience(_TAKEOVER_SECONDS).until(poll, who="replication", gives_up=give_up)
 
     def required(self) -> AgentReport:
-        """As `holder`, for commands that need an agent of this release."""
+        """Return the report like `holder`, for commands that need an agent of this release."""
         report = self.holder()
         if report and report.protocol:
             return report
@@ -60,7 +60,7 @@ class Agents:
         raise OperationError(message)
 
     def run(self, holder: AgentReport, *arguments: str) -> int:
-        """A command's exit status. Its output goes to the terminal.
+        """Return a command's exit status. Its output goes to the terminal.
 
         It continues if this connection is lost, except that `--attended` ends it while it only reads.
         """

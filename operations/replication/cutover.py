@@ -30,7 +30,7 @@ _MAKE_WRITABLE = """-e "BEGIN NOT ATOMIC
 
 
 def cut_over(outputs: Outputs, confirm: Confirm, *, compares: bool = True) -> int:
-    """The exit status."""
+    """Return the exit status."""
     agents = Agents(outputs)
     holder = agents.required()
     if holder.state == "error":
@@ -48,7 +48,7 @@ def cut_over(outputs: Outputs, confirm: Confirm, *, compares: bool = True) -> in
 
 
 def force(outputs: Outputs, confirm: Confirm) -> int:
-    """The exit status. Without agents, it opens a cluster that was left read-only."""
+    """Return the exit status. Without agents, it opens a cluster that was left read-only."""
     agents = Agents(outputs)
     holder = agents.holder()
     if holder is None:
@@ -59,7 +59,7 @@ def force(outputs: Outputs, confirm: Confirm) -> int:
 
 
 def last_received(holder: AgentReport) -> str:
-    """What a forced cutover keeps, and what it risks."""
+    """Return what a forced cutover keeps, and what it risks."""
     seen = (
         f"{datetime.fromtimestamp(holder.contact, UTC):%Y-%m-%d %H:%M:%S} UTC"
         if holder.contact
@@ -84,8 +84,8 @@ def _make_writable(outputs: Outputs, confirm: Confirm) -> int:
         if failure := failure_of(_run(member, _MAKE_WRITABLE)):
             message = f"{member.name} could not open the cluster: {failure}"
             raise OperationError(message)
-    for one, _ in serving:
-        _await_writable(one)
+    for serving_member, _ in serving:
+        _await_writable(serving_member)
     print(f"The cluster accepts writes{'' if 'read_only' in answer.facts else ' already'}.")
     return 0
 
@@ -112,7 +112,7 @@ def _await_writable(member: Member) -> None:
 
 
 def recopy(outputs: Outputs, confirm: Confirm, tables: Sequence[str] = (), *, differing: bool = False) -> int:
-    """The exit status. With tables or `differing`, the other data stays."""
+    """Return the exit status. With tables or `differing`, the other data stays."""
     agents = Agents(outputs)
     holder = agents.required()
     if holder.state == "copying":
@@ -133,7 +133,7 @@ def recopy(outputs: Outputs, confirm: Confirm, tables: Sequence[str] = (), *, di
     return agents.run(
         holder,
         "recopy-tables" if tables or differing else "recopy",
-        *(f"--table={one}" for one in tables),
+        *(f"--table={table}" for table in tables),
         *["--differing"] * differing,
     )
 
