@@ -32,7 +32,10 @@ class Secret:
 
 
 def secrets_of(outputs: Outputs) -> list[Secret]:
-    """From decrypted outputs. Accounts that would share a variable are left out, with a note."""
+    """Return the secrets from decrypted outputs.
+
+    Accounts that would share a variable are left out, with a note.
+    """
     found = []
     if authority := outputs["database"].get("authority"):
         found.append(Secret("GALERA_CA_SECRET", _name("ca", authority, key=""), authority))
@@ -50,19 +53,19 @@ def secrets_of(outputs: Outputs) -> list[Secret]:
 
 
 def has_other_ca(service: Mapping[str, Any], authority: str) -> bool:
-    """Whether an inspected service mounts a CA secret with other certificates than `authority`.
+    """Return whether an inspected service mounts a CA secret with other certificates than `authority`.
 
     The containers that an unfinished update has not replaced still have the previous definition.
     """
     is_updated = (service.get("UpdateStatus") or {}).get("State", "completed").endswith("completed")
     specs = [service["Spec"], *([] if is_updated else [service.get("PreviousSpec") or service["Spec"]])]
     containers = (spec["TaskTemplate"].get("ContainerSpec") or {} for spec in specs)
-    names = {one["SecretName"] for container in containers for one in container.get("Secrets") or ()}
+    names = {secret["SecretName"] for container in containers for secret in container.get("Secrets") or ()}
     return any(name.startswith("compose-ca-") for name in names - {_name("ca", authority, key="")})
 
 
 def _name(what: str, content: str, *, key: str) -> str:
-    """At most 64 characters. The key keeps the name from confirming a guessed password."""
+    """Return a name of at most 64 characters. The key keeps the name from confirming a guessed password."""
     digest = hmac.new(key.encode(), f"{what}\0{content}".encode(), hashlib.sha256).hexdigest()
     return f"compose-{what[:43]}-{digest[:12]}"
 
@@ -70,10 +73,10 @@ def _name(what: str, content: str, *, key: str) -> str:
 def create_missing(manager: Host, secrets: Sequence[Secret]) -> None:
     """Earlier secrets stay, because a rollback of a service needs them. Raises OperationError or SshError."""
     existing = _docker_secret(manager, "ls --format '{{.Name}}'").split()
-    for one in secrets:
-        if one.name not in existing:
-            _docker_secret(manager, f"create --label {_LABEL} {one.name} -", one.content)
-            print(f"Created secret {one.name} for ${one.variable}", file=sys.stderr)
+    for secret in secrets:
+        if secret.name not in existing:
+            _docker_secret(manager, f"create --label {_LABEL} {secret.name} -", secret.content)
+            print(f"Created secret {secret.name} for ${secret.variable}", file=sys.stderr)
 
 
 def _docker_secret(manager: Host, arguments: str, stdin: str = "") -> str:

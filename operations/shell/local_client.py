@@ -22,7 +22,7 @@ exec socat - UNIX-CONNECT:/run/mysqld/mysqld.sock"""
 
 
 def local_client() -> str | None:
-    """The path of MariaDB's client, if it is installed."""
+    """Return the path of MariaDB's client, if it is installed."""
     return shutil.which("mariadb")
 
 

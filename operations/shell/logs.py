@@ -57,7 +57,7 @@ case $file in /*) fail "writes its slow log to $file, outside its volume; remove
 
 
 def parse_since(text: str) -> int:
-    """A duration before now, or a time, as seconds since 1970. Raises OperationError."""
+    """Return a duration before now, or a time, as seconds since 1970. Raises OperationError."""
     if re.fullmatch(r"(\d+[smhd])+", text):
         ago = sum(int(number) * _UNITS[unit] for number, unit in re.findall(r"(\d+)(.)", text))
         return max(0, int(time.time()) - ago)
@@ -112,8 +112,8 @@ def _show(sources: list[tuple[Host, str]], *, follow: bool) -> int:
             readers.append(sessions.enter_context(reader))
         prefixes = [f"{host.name} | " * (len(sources) > 1) for host, _ in sources]
         try:
-            list(pool.map(_copy, (one.stdout for one in readers), prefixes))
-            return int(any(one.wait() for one in readers))
+            list(pool.map(_copy, (reader.stdout for reader in readers), prefixes))
+            return int(any(reader.wait() for reader in readers))
         except KeyboardInterrupt:
             if not follow:
                 raise
@@ -124,7 +124,7 @@ def _show(sources: list[tuple[Host, str]], *, follow: bool) -> int:
 
 
 def _sources(servers: list[Host], name: str) -> tuple[list[tuple[Host, str]], list[str]]:
-    """The servers to read on, each with the swarm service, and the servers that could not be asked."""
+    """Return the servers to read on, each with the swarm service, and the servers that could not be asked."""
     if found := [(host, host.members[name]) for host in servers if name in host.members]:
         return found, []
     with ThreadPoolExecutor(max_workers=len(servers)) as pool:
@@ -132,13 +132,13 @@ def _sources(servers: list[Host], name: str) -> tuple[list[tuple[Host, str]], li
     services = [there or set() for there in answers]
     if found := [(host, name) for host, there in zip(servers, services, strict=True) if name in there]:
         return found, [host.name for host, there in zip(servers, answers, strict=True) if there is None]
-    known = sorted({one for host in servers for one in host.members}.union(*services))
+    known = sorted({member for host in servers for member in host.members}.union(*services))
     message = f"no reachable server has a container of {name}; there are logs of {', '.join(known)}"
     raise OperationError(message)
 
 
 def _services_on(host: Host) -> set[str] | None:
-    """None if the server or its Docker is unreachable, which `ssh` reports on stderr."""
+    """Return None if the server or its Docker is unreachable, which `ssh` reports on stderr."""
     with host.openssh(f"docker ps --all --format '{{{{.Label \"{SERVICE_LABEL}\"}}}}'") as command:
         done = subprocess.run(
             command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, check=False

@@ -67,7 +67,7 @@ def open_file(path: Path) -> BinaryIO:
 
 
 def _joined(pieces: Iterable[Piece]) -> Iterator[Piece]:
-    """Text in few pieces, since each costs time; but a sourced file must not be held in memory whole."""
+    """Join text into few pieces, since each costs time, but never hold a whole sourced file in memory."""
     text = bytearray()
     try:
         for piece in pieces:
@@ -154,7 +154,7 @@ class Script:
             yield from self._text(token)
 
     def _named(self, named: re.Match[bytes], line: bytes) -> tuple[Iterable[Piece], int]:
-        """A command at the start of a statement, and where it ends: at the delimiter or with its line."""
+        """Return the command that starts a statement and its end: at the delimiter or with its line."""
         name, rest = named[1].lower(), line[named.end() :]
         if name == b"delimiter":
             word = b"".join(rest.split()[:1])
