@@ -29,7 +29,7 @@ sync $file.{_COMMENT}; mv $file.{_COMMENT} $file
 
 
 def account(cloud: Mapping[str, Any]) -> Api:
-    """From the section `cloud` and the environment. Raises CloudError."""
+    """Return the API client from the section `cloud` and the environment. Raises CloudError."""
     return connect(str(cloud.get("endpoint")), from_config(cloud), "the recovery key")
 
 
@@ -40,7 +40,7 @@ def authorize(api: Api, guest_id: int, server: Session) -> None:
 
 
 def guests(api: Api, stack: str, sections: Mapping[str, Mapping[str, Any]]) -> dict[int, Login]:
-    """The stack's servers in the account, by their IDs. Raises CloudError."""
+    """Return the stack's servers in the account, by their IDs. Raises CloudError."""
     servers = sections.get("servers") or {}
     names = Names(
         prefix=servers.get("hostnamePrefix") or Servers().hostname_prefix, domain=servers.get("domain", "")
@@ -56,7 +56,7 @@ def guests(api: Api, stack: str, sections: Mapping[str, Mapping[str, Any]]) -> d
 
 
 def private_key(api: Api, guest_id: int) -> str:
-    """The server's recovery key. Raises CloudError or OperationError."""
+    """Return the server's recovery key. Raises CloudError or OperationError."""
     return _key(api, guest_id).private_bytes(Encoding.PEM, PrivateFormat.OpenSSH, NoEncryption()).decode()
 
 
@@ -64,7 +64,9 @@ def _key(api: Api, guest_id: int) -> Ed25519PrivateKey:
     mask = "id,globalIdentifier,operatingSystem[passwords[username,password]]"
     guest = api.found("reading the root password", "Virtual_Guest", guest_id, mask=mask) or {}
     accounts = (guest.get("operatingSystem") or {}).get("passwords") or ()
-    password = next((one.get("password") for one in accounts if one.get("username") == "root"), None)
+    password = next(
+        (account.get("password") for account in accounts if account.get("username") == "root"), None
+    )
     if not password:
         message = f"the account does not show this API user the root password of server {guest_id}"
         raise OperationError(message)

@@ -39,7 +39,7 @@ class Bundle:
 
     @property
     def text(self) -> str:
-        """Not encrypted: restic does that in the backup repository."""
+        """Return the bundle as plain text. In the backup repository, restic encrypts it."""
         return json.dumps({**asdict(self), "version": self.version.text})
 
 
@@ -48,7 +48,9 @@ def without_api_key(stack_file: str) -> str:
     text = API_KEY.sub(NO_API_KEY, stack_file)
     try:
         sections = engine_yaml.load(text)["config"].values()
-        remains = any(isinstance(one, dict) and isinstance(one.get("apiKey"), dict) for one in sections)
+        remains = any(
+            isinstance(section, dict) and isinstance(section.get("apiKey"), dict) for section in sections
+        )
     except (yaml.YAMLError, AttributeError, KeyError, TypeError):
         remains = text != stack_file
     if remains:
@@ -65,7 +67,9 @@ def parse_bundle(text: str | bytes) -> Bundle:
     try:
         found = json.loads(text)
         if version := parse_version(found["version"]):
-            return Bundle(**{one.name: found[one.name] for one in fields(Bundle)} | {"version": version})
+            return Bundle(
+                **{field.name: found[field.name] for field in fields(Bundle)} | {"version": version}
+            )
     except (ValueError, KeyError, TypeError):
         pass
     message = "it is not a complete copy of a state"
@@ -73,7 +77,7 @@ def parse_bundle(text: str | bytes) -> Bundle:
 
 
 def read_version(server: Session) -> Version | None:
-    """The version of the server's copy. Raises SshError."""
+    """Return the version of the server's copy. Raises SshError."""
     return parse_version(_read(server, "version"))
 
 

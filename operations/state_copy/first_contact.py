@@ -16,30 +16,30 @@ from tools.checkout import stack_config
 
 
 def listed(stack: str) -> dict[str, Login]:
-    """The stack file's existing servers, by name. Raises OperationError."""
+    """Return the stack file's existing servers, by name. Raises OperationError."""
     try:
         entries = [
-            ExistingServer.model_validate(one)
-            for one in _sections(stack).get("servers", {}).get("existing") or ()
+            ExistingServer.model_validate(entry)
+            for entry in _sections(stack).get("servers", {}).get("existing") or ()
         ]
     except ValidationError as exc:
         message = f"servers.existing is not valid; run `galera-swarm check --stack {stack}`"
         raise OperationError(message) from exc
     return {
-        one.name: Login(
-            address=one.host,
-            port=one.port,
-            user=one.user,
-            key_file=one.key_file,
-            host_key=one.pinned_host_key,
-            jump=one.jump and Login(address=one.jump.host, port=one.jump.port, user=one.jump.user),
+        entry.name: Login(
+            address=entry.host,
+            port=entry.port,
+            user=entry.user,
+            key_file=entry.key_file,
+            host_key=entry.pinned_host_key,
+            jump=entry.jump and Login(address=entry.jump.host, port=entry.jump.port, user=entry.jump.user),
         )
-        for one in entries
+        for entry in entries
     }
 
 
 def candidates(stack: str, server: str) -> Iterator[tuple[Login, str]]:
-    """Logins to try, each with a private key if the account provides it. Raises OperationError."""
+    """Yield the logins to try, each with a private key if the account provides it. Raises OperationError."""
     existing, sections = listed(stack), _sections(stack)
     if server:
         yield _named(server, existing), ""
@@ -66,9 +66,9 @@ def _named(server: str, existing: dict[str, Login]) -> Login:
         raise OperationError(message)
     has_port = server.endswith(f":{parts.port}")
     matching = (
-        one
-        for one in existing.values()
-        if one.address == parts.host and (one.port == parts.port or not has_port)
+        entry
+        for entry in existing.values()
+        if entry.address == parts.host and (entry.port == parts.port or not has_port)
     )
     login = existing.get(parts.host) or next(matching, Login(address=parts.host, port=parts.port))
     return replace(login, user=parts.user) if "@" in server else login

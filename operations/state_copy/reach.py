@@ -30,10 +30,12 @@ def enter(login: Login, keys: Sequence[str], sessions: ExitStack, private_key: s
 def enter_all(
     servers: Sequence[Server], keys: Sequence[str], sessions: ExitStack, private_key: str = ""
 ) -> tuple[dict[str, Session], dict[str, str]]:
-    """By server name: the sessions, and why the other servers have none."""
+    """Return the sessions, and why the other servers have none, both by server name."""
     opened, failures = {}, {}
     with ThreadPoolExecutor(AT_ONCE) as pool:
-        futures = [pool.submit(enter, Login.from_output(one), keys, sessions, private_key) for one in servers]
+        futures = [
+            pool.submit(enter, Login.from_output(server), keys, sessions, private_key) for server in servers
+        ]
     for server, future in zip(servers, futures, strict=True):
         try:
             opened[server["hostname"]] = future.result()
@@ -48,7 +50,7 @@ def _targets(login: Login, keys: Sequence[str], private_key: str) -> list[Target
     )
     for key_file in dict.fromkeys([login.key_file, *keys, None]):
         jumps = (
-            [replace(login.jump, key_file=one) for one in (login.jump.key_file, key_file, None)]
+            [replace(login.jump, key_file=key_file) for key_file in (login.jump.key_file, key_file, None)]
             if login.jump
             else []
         )

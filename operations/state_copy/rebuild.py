@@ -17,7 +17,7 @@ from tools.environment import passphrase_of, stack_passphrase_file
 
 
 def restore_secrets(stack: EngineStack, bundle: Bundle) -> None:
-    """The passphrase, and the stack's own SSH key."""
+    """Restore the passphrase, and the stack's own SSH key."""
     if bundle.passphrase and bundle.passphrase != passphrase_of(stack.environment):
         _put(stack_passphrase_file(stack.name), bundle.passphrase)
         if bundle.passphrase != passphrase_of(EngineStack.open(stack.name).environment):
@@ -33,7 +33,7 @@ def restore_secrets(stack: EngineStack, bundle: Bundle) -> None:
 
 
 def rebuild(name: str, bundle: Bundle) -> None:
-    """The stack file and the state. It can be repeated. Raises OperationError or ToolError."""
+    """Restore the stack file and the state. It can be repeated. Raises OperationError or ToolError."""
     state = with_key(
         json.dumps(bundle.state), generated_key(LocalState(name, bundle.state["deployment"], {}))
     )
@@ -56,7 +56,9 @@ def rebuild(name: str, bundle: Bundle) -> None:
 
 
 def restore_stack_file(stack: EngineStack, bundle: Bundle) -> None:
-    """As it was deployed: with an older one, the next `up` would undo a colleague's change."""
+    """Restore the stack file as it was deployed: with an older one, the next `up` would undo a colleague's
+    change.
+    """
     file, (own, deployed) = stack_config(stack.name), _stack_files(stack, bundle)
     if own == deployed:
         return
@@ -67,13 +69,13 @@ def restore_stack_file(stack: EngineStack, bundle: Bundle) -> None:
 
 
 def has_deployed_file(stack: EngineStack, bundle: Bundle) -> bool:
-    """Whether the project's stack file is that of the copy."""
+    """Return whether the project's stack file is that of the copy."""
     own, deployed = _stack_files(stack, bundle)
     return own == deployed
 
 
 def _stack_files(stack: EngineStack, bundle: Bundle) -> tuple[str, str]:
-    """The project's stack file, and that of the copy with the project's API key."""
+    """Return the project's stack file, and that of the copy with the project's API key."""
     file, deployed = stack_config(stack.name), bundle.stack_file
     own = text_of(file) if file.exists() else ""
     if not stack.in_checkout:

@@ -164,7 +164,10 @@ def _apply(stack: EngineStack, found: Found, confirm: Callable[[str], bool]) -> 
 
 
 def _restore_lost_secrets(stack: EngineStack, local: LocalState, bundle: Bundle) -> None:
-    """For a state that stays. An existing SSH key stays too: it may be newer than that of the copy."""
+    """Restore the lost secrets of a state that is kept.
+
+    An existing SSH key stays too: it may be newer than that of the copy.
+    """
     copied = LocalState(stack.name, bundle.state["deployment"], stack.environment)
     if local.deployment.get("secrets_providers") == copied.deployment.get("secrets_providers"):
         key = generated_key(copied)

@@ -121,38 +121,44 @@ def _bundle(stack: EngineStack, state: LocalState, exported: dict[str, object], 
 
 
 def _with_deployed_file(bundle: Bundle, servers: Iterable[Session]) -> Bundle:
-    """With the stack file of the newest copy, unless its secrets are encrypted in another way."""
+    """Return the bundle with the stack file of the newest copy, unless its secrets are encrypted in another
+    way.
+    """
     copies = []
     for session in servers:
         with suppress(SshError, OperationError):
             copies.append(read_bundle(session))
-    last = max(copies, key=lambda one: one.version.order, default=bundle)
+    last = max(copies, key=lambda copy: copy.version.order, default=bundle)
     if (last.version.born, last.encryption) == (bundle.version.born, bundle.encryption):
         return replace(bundle, stack_file=last.stack_file)
     return bundle
 
 
 def generated_key(state: LocalState) -> Path | None:
-    """The file of the stack's own SSH key; None on existing servers, where users bring theirs."""
-    ordered = [one for one in servers_of(state.deployment) if "guestId" in one]
+    """Return the file of the stack's own SSH key; None on existing servers, where users bring theirs."""
+    ordered = [server for server in servers_of(state.deployment) if "guestId" in server]
     if not ordered:
         return None
-    files: list[Path] = [ROOT / one for one in filter(None, [ordered[0]["keyFile"]])] or [
-        ROOT / one for one in other_keys(state.stack)
+    files: list[Path] = [ROOT / key_file for key_file in filter(None, [ordered[0]["keyFile"]])] or [
+        ROOT / key_file for key_file in other_keys(state.stack)
     ]
     return next(filter(Path.exists, files), files[0])
 
 
 def _authorize(stack: EngineStack, state: LocalState, servers: Mapping[str, Session]) -> bool:
-    ordered = [one for one in servers_of(state.deployment) if "guestId" in one and one["hostname"] in servers]
+    ordered = [
+        server
+        for server in servers_of(state.deployment)
+        if "guestId" in server and server["hostname"] in servers
+    ]
     if not ordered:
         return True
     try:
         api = account.account(
             DeployedStack(stack.name, stack.environment).config(stack.config_options())["cloud"]
         )
-        for one in ordered:
-            account.authorize(api, int(one["guestId"]), servers[one["hostname"]])
+        for guest in ordered:
+            account.authorize(api, int(guest["guestId"]), servers[guest["hostname"]])
     except (CloudError, OperationError, SshError, ToolError) as exc:
         _warn(f"the API key alone will not be enough for `recover-state`: {exc}")
         return False
@@ -162,7 +168,7 @@ def _authorize(stack: EngineStack, state: LocalState, servers: Mapping[str, Sess
 def _back_up(state: LocalState, bundle: Bundle, servers: Mapping[str, Session]) -> bool:
     agents = (stack_outputs(state.deployment).get("backup") or {}).get("agents") or ()
     reason = "no backup agent runs" if agents else ""
-    for agent in (one for one in agents if one["server"] in servers):
+    for agent in (agent for agent in agents if agent["server"] in servers):
         try:
             done = ask_agent(servers[agent["server"]], "ask", "keep-state", stdin=bundle.text)
         except SshError as exc:
