@@ -9,7 +9,7 @@ from providers.ssh import Session
 
 
 def scaling(services: Iterable[str], replicas: int) -> str:
-    """The command that scales the services on a swarm manager."""
+    """Return the command that scales the services on a swarm manager."""
     return "docker service scale --detach " + " ".join(f"{name}={replicas}" for name in services)
 
 

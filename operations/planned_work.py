@@ -123,7 +123,7 @@ class _Lease:
     def _extend(self, manager: Alertmanager, now: int, until: int) -> None:
         if not self._is_narrowed:
             # What fires already has another cause, and a silence would swallow the message that resolves it.
-            sent = {one["labels"]["alertname"] for one in manager.api("GET", "alerts?silenced=false")}
+            sent = {alert["labels"]["alertname"] for alert in manager.api("GET", "alerts?silenced=false")}
             self._alerts = tuple(name for name in self._alerts if name not in sent)
             self._is_narrowed = True
         if not self._alerts:

@@ -15,7 +15,10 @@ _NO_LEADER = "See docs/runbooks/servers.md#the-swarm-has-no-leader"
 
 
 def diagnose(outputs: Outputs, sessions: Mapping[str, Session]) -> list[Finding]:
-    """The findings of the servers that the stack runs on. A server that fails to answer is a finding."""
+    """Return the findings of the servers that the stack runs on.
+
+    A server that fails to answer is a finding.
+    """
     deployed = {host["hostname"] for host in outputs.get("access", {}).get("hosts", ())}
 
     def examine(name: str) -> Survey | Finding:

@@ -27,44 +27,47 @@ class Outcome:
 
 
 def exit_status(outcomes: Sequence[Outcome]) -> int:
-    """2 if the stack has failed a step, 1 if a step proved nothing, otherwise 0."""
-    results = {one.result for one in outcomes}
+    """Return 2 if the stack has failed a step, 1 if a step proved nothing, otherwise 0."""
+    results = {outcome.result for outcome in outcomes}
     return 2 if FAILED in results else int(INCOMPLETE in results)
 
 
 def document(stack: str, outcomes: Sequence[Outcome]) -> dict[str, Any]:
-    """For `--json`."""
+    """Return the document for `--json`."""
     steps = [
         {
-            "name": one.step,
-            "result": one.result,
-            "pauseSeconds": one.pause,
-            "targetSeconds": one.target,
-            "rows": one.rows,
-            "lostRows": one.lost,
-            "detail": one.detail,
+            "name": outcome.step,
+            "result": outcome.result,
+            "pauseSeconds": outcome.pause,
+            "targetSeconds": outcome.target,
+            "rows": outcome.rows,
+            "lostRows": outcome.lost,
+            "detail": outcome.detail,
         }
-        for one in outcomes
+        for outcome in outcomes
     ]
     return {"format": 1, "stack": stack, "passed": exit_status(outcomes) == 0, "steps": steps}
 
 
 def screen(outcomes: Sequence[Outcome]) -> list[Part]:
-    """A line for each step, and the verdict. A drill cannot be printed again, so no column is optional."""
+    """Return a line for each step, and the verdict.
+
+    A drill cannot be printed again, so no column is optional.
+    """
     table = Table(
         "STEP", "RESULT", "WRITE PAUSE", "TARGET", "ROWS LOST", "TARGET", "DETAIL", wrapped="DETAIL"
     )
-    for one in outcomes:
+    for outcome in outcomes:
         table.add_row(
-            one.step,
-            one.result,
-            "-" if one.pause is None else f"{one.pause:.1f} s",
-            "-" if one.target is None else f"{one.target:.0f} s",
-            "-" if one.lost is None else f"{one.lost} of {one.rows}",
-            "-" if one.result == SKIPPED else "0",
-            printable(one.detail),
+            outcome.step,
+            outcome.result,
+            "-" if outcome.pause is None else f"{outcome.pause:.1f} s",
+            "-" if outcome.target is None else f"{outcome.target:.0f} s",
+            "-" if outcome.lost is None else f"{outcome.lost} of {outcome.rows}",
+            "-" if outcome.result == SKIPPED else "0",
+            printable(outcome.detail),
         )
-    results = [one.result for one in outcomes]
+    results = [outcome.result for outcome in outcomes]
     counts = ", ".join(f"{results.count(result)} {result}" for result in dict.fromkeys(results))
     verdict = ("No row was lost, and the stack recovered", "THE DRILL IS INCOMPLETE", "THE DRILL FAILED")
     return [table, "", f"{verdict[exit_status(outcomes)]}. Steps: {counts}."]

@@ -16,13 +16,13 @@ def show(members: Sequence[Member]) -> list[Evidence]:
     seen = ask_all(members)
     titles = ("MEMBER", "SERVER", "IS", "POSITION", "LAST PRIMARY VIEW")
     table = layout.Table(*titles, wrapped="LAST PRIMARY VIEW")
-    for one in seen:
-        view = f"{one.view_seqno}: {' '.join(one.view)}" if one.view else "-"
-        table.add_row(one.member, one.server, one.phase, one.position, view)
+    for answer in seen:
+        view = f"{answer.view_seqno}: {' '.join(answer.view)}" if answer.view else "-"
+        table.add_row(answer.member, answer.server, answer.phase, answer.position, view)
     layout.show(table)
-    for one in seen:
-        if one.why:
-            say(f"{one.member}: {one.why}")
+    for answer in seen:
+        if answer.why:
+            say(f"{answer.member}: {answer.why}")
     return seen
 
 
@@ -49,8 +49,8 @@ def say(text: str) -> None:
 
 
 def _position(seen: Sequence[Evidence], member: str) -> list[str]:
-    return [one.position for one in seen if one.member == member]
+    return [answer.position for answer in seen if answer.member == member]
 
 
 def _silent(seen: Sequence[Evidence]) -> list[str]:
-    return [one.member for one in seen if one.is_silent]
+    return [answer.member for answer in seen if answer.is_silent]

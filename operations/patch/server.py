@@ -46,7 +46,7 @@ class Server:
 
     @contextmanager
     def session(self, seconds: float = CONNECT_SECONDS) -> Iterator[Session]:
-        """A new SSH session."""
+        """Yield a new SSH session."""
         with connect(self._host.target(), deadline_seconds=seconds) as session:
             yield session
 
@@ -68,7 +68,7 @@ class Server:
         self._run(f'{_BOOT}; {is_recent} || echo "$boot" >{_WANTED}', "noting the reboot")
 
     def owes_reboot(self) -> bool:
-        """Whether the server still runs the boot that `want_reboot` has recorded."""
+        """Return whether the server still runs the boot that `want_reboot` has recorded."""
         return bool(self._run(f'{_BOOT}; grep -sxF "$boot" {_WANTED} || true', "reading the boot id"))
 
     def forget_reboot(self) -> None:

@@ -22,22 +22,24 @@ class Swarm:
         self._managers = managers
 
     def interrupted(self) -> list[str]:
-        """The servers that an earlier run has drained and not put back."""
+        """Return the servers that an earlier run has drained and not put back."""
         with self._manager() as manager:
             return [
-                one.server for one in nodes(manager) if LABEL in one.labels and one.availability == "drain"
+                node.server
+                for node in nodes(manager)
+                if LABEL in node.labels and node.availability == "drain"
             ]
 
     def drain(self, server: str) -> None:
         """The swarm stops its containers gracefully: a writer hands over, and sessions end when idle."""
         with self._manager() as manager:
-            for node in (one for one in nodes(manager) if one.server == server):
+            for node in (node for node in nodes(manager) if node.server == server):
                 update_node(manager, node, availability="drain", labels={LABEL: "yes"})
 
     def activate(self, server: str) -> None:
         """Let the server's containers start again."""
         with self._manager() as manager:
-            for node in (one for one in nodes(manager) if one.server == server):
+            for node in (node for node in nodes(manager) if node.server == server):
                 update_node(manager, node, availability="active", drop_labels=frozenset({LABEL}))
 
     @contextmanager

@@ -34,7 +34,7 @@ _STEP = re.compile(r'\[(\d+)\]|\["([^"]*)"\]|([^.\[\]]+)')
 
 
 def get_value(stack: str, key: str, *, decrypt: bool) -> str:
-    """The key's value in the stack file, or else its default. Raises OperationError."""
+    """Return the key's value in the stack file, or else its default. Raises OperationError."""
     path = _path(key)
     raw = stack_file.read(stack_config(stack))
     value = _at(raw, path)
@@ -66,7 +66,7 @@ def set_value(stack: str, key: str, text: str | None, *, secret: bool) -> str:
             written = value if isinstance(value, str) else json.dumps(value)
             run("set", "--path", *how, f"{NAMESPACE}:{join(at)}", stdin=f"{written}\n")
         shape = read_shape(_masked(stack_file.read(draft), "x"))
-        wrong = [one for one in shape.problems if covers(join(path), one.key) and not secrets]
+        wrong = [problem for problem in shape.problems if covers(join(path), problem.key) and not secrets]
         if wrong:
             message = "\n".join([*map(str, wrong), "the stack file was not changed"])
             raise OperationError(message)
@@ -75,7 +75,7 @@ def set_value(stack: str, key: str, text: str | None, *, secret: bool) -> str:
 
 
 def _piped(key: str) -> str:
-    """The text on stdin. PowerShell writes files in UTF-16."""
+    """Return the text on stdin. PowerShell writes files in UTF-16."""
     data = sys.stdin.buffer.read()
     try:
         return data.decode(
@@ -92,7 +92,7 @@ def _path(key: str) -> KeyPath:
     steps = _STEP.findall(key.removeprefix(f"{NAMESPACE}:"))
     path = tuple(int(index) if index else quoted or name for index, quoted, name in steps)
     if not path or schema.annotation_at(path) is None:
-        known = [".".join(one.path).replace(".[]", "[0]") for one in schema.all_keys()]
+        known = [".".join(entry.path).replace(".[]", "[0]") for entry in schema.all_keys()]
         hint = "".join(f"; did you mean {near}?" for near in difflib.get_close_matches(key, known, n=1))
         message = f"there is no key {key}{hint or '; docs/reference/configuration.md lists them'}"
         raise OperationError(message)
@@ -148,15 +148,15 @@ def _at(value: Any, path: KeyPath) -> Any:
 
 
 def _masked(value: Any, mask: str) -> Any:
-    """The value with `mask` in place of everything that is encrypted."""
+    """Return the value with `mask` in place of everything that is encrypted."""
     if isinstance(value, dict):
-        return mask if set(value) == {"secure"} else {key: _masked(one, mask) for key, one in value.items()}
-    return [_masked(one, mask) for one in value] if isinstance(value, list) else value
+        return mask if set(value) == {"secure"} else {key: _masked(item, mask) for key, item in value.items()}
+    return [_masked(item, mask) for item in value] if isinstance(value, list) else value
 
 
 @contextmanager
 def _draft(name: str, *, with_secrets: bool) -> Iterator[tuple[Path, Callable[..., str]]]:
-    """A copy of the stack file, and a function that runs `pulumi config` on it.
+    """Yield a copy of the stack file, and a function that runs `pulumi config` on it.
 
     Pulumi edits only the file of a stack that exists. A scratch stack is used unless the backend encrypts.
     """

@@ -26,8 +26,8 @@ def seen(values: str, **how: bool) -> Observation:
 
 def outcome(rounds: list[Observation]) -> str:
     verdict = Verdict()
-    for one in rounds:
-        verdict.add(TABLE, one)
+    for round_ in rounds:
+        verdict.add(TABLE, round_)
         if not verdict.undecided:
             return "different" if verdict.different else "equal"
     return "undecided"
@@ -49,13 +49,13 @@ def outcome(rounds: list[Observation]) -> str:
     ],
 )
 def test_rounds(rounds: str, may_change: bool, expected: str) -> None:
-    assert outcome([seen(one, may_change=may_change) for one in rounds.split()]) == expected
+    assert outcome([seen(round_, may_change=may_change) for round_ in rounds.split()]) == expected
 
 
 @given(st.lists(st.text("ab-?", min_size=3, max_size=3), max_size=12), st.booleans())
 def test_a_verdict_needs_its_evidence(rounds: list[str], may_change: bool) -> None:
-    complete = [len(set(one)) for one in rounds if "?" not in one]
-    found = outcome([seen(one, may_change=may_change) for one in rounds])
+    complete = [len(set(round_)) for round_ in rounds if "?" not in round_]
+    found = outcome([seen(round_, may_change=may_change) for round_ in rounds])
     assert found != "equal" or 1 in complete
     assert found != "different" or sum(count > 1 for count in complete) >= CONFIRMATIONS
 
@@ -87,7 +87,7 @@ def test_the_report_names_member_object_and_repair(values: str, words: str, resy
     text = reported({TABLE: seen(values)})
     assert f"table `a`.`t`: {words}" in text
     commands = [line.strip() for line in text.splitlines() if "galera-swarm resync" in line]
-    assert commands == [f"galera-swarm resync --member {one} --stack prod" for one in resyncs]
+    assert commands == [f"galera-swarm resync --member {resync} --stack prod" for resync in resyncs]
 
 
 def test_rows_that_are_not_replicated_are_not_resynced_away() -> None:

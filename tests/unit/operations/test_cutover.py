@@ -28,10 +28,10 @@ def test_opening_a_cluster_is_read_back_from_each_member(
     *,
     is_open: bool,
 ) -> None:
-    members = [MagicMock(read_only=one) for one in ("0", last)]
+    members = [MagicMock(read_only=value) for value in ("0", last)]
     monkeypatch.setattr(cutover, "members_of", lambda _: members)
     monkeypatch.setattr(cutover, "query_all", lambda _: [MagicMock(serves=True, facts=facts)] * 2)
-    monkeypatch.setattr(cutover, "_run", lambda one, _: MagicMock(ok=True, stdout=f"{one.read_only}\n"))
+    monkeypatch.setattr(cutover, "_run", lambda member, _: MagicMock(ok=True, stdout=f"{member.read_only}\n"))
     monkeypatch.setattr(cutover, "_OPEN_SECONDS", 0)
     if is_open:
         assert cutover._make_writable(MagicMock(), lambda _: True) == 0

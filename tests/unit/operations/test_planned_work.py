@@ -47,12 +47,12 @@ class FakeAlertmanager:
     def mutes(self, alertname: str, server: str = "") -> bool:
         labels = {"alertname": alertname, "server": server}
         return any(
-            all(re.fullmatch(one["value"], labels[one["name"]]) for one in silence["matchers"])
+            all(re.fullmatch(matcher["value"], labels[matcher["name"]]) for matcher in silence["matchers"])
             for silence in list(self.silences.values())
         )
 
     def ends(self) -> list[str]:
-        return [one["endsAt"] for one in list(self.silences.values())]
+        return [silence["endsAt"] for silence in list(self.silences.values())]
 
 
 @pytest.fixture

@@ -16,12 +16,12 @@ def pieces(script: bytes):
 
 
 def shown(script: bytes) -> bytes:
-    def one(piece) -> bytes:
+    def encode(piece) -> bytes:
         if isinstance(piece, LocalLoad):
             return b"%s<%s>%s" % (piece.before, bytes(piece.path), piece.after)
         return b"<%s>" % piece.text if isinstance(piece, Command) else piece
 
-    return b"".join(map(one, pieces(script)))
+    return b"".join(map(encode, pieces(script)))
 
 
 FRAGMENTS = [

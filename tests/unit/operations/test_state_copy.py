@@ -67,7 +67,7 @@ def bob(tmp_path: Path) -> str:
 def test_a_state_that_has_moved_on_from_the_copy_is_not_outdated(alice: str) -> None:
     first = stored(state(alice, 1))
     second = stored(state(alice, 2), first)
-    assert not any(state(alice, 3).is_outdated_by(one) for one in (None, first, second))
+    assert not any(state(alice, 3).is_outdated_by(version) for version in (None, first, second))
 
 
 def test_a_colleagues_run_outdates_a_state_whatever_its_clock_says(alice: str, bob: str) -> None:

@@ -36,10 +36,12 @@ def test_an_interval_counts_what_was_added_also_across_a_restart() -> None:
         {READ: (3 * SECOND, 7, 0), WRITE: (SECOND, 1, 0)},
     )
     restarted = ({READ: (9 * SECOND, 90, 0)}, {READ: (SECOND, 1, 0)})
-    assert [(one.seconds, one.calls) for one in ranked([steady, restarted], everything=False)] == [(3, 3)]
+    assert [(query.seconds, query.calls) for query in ranked([steady, restarted], everything=False)] == [
+        (3, 3)
+    ]
 
 
 def test_health_checks_are_shown_on_request_and_an_overflow_always() -> None:
     members = [({}, {CHECK: (2 * SECOND, 1, 0), (None, None, "others"): (SECOND, 1, 0)})]
-    assert [one.text for one in ranked(members, everything=False)] == ["others"]
-    assert [one.text for one in ranked(members, everything=True)] == ["SHOW STATUS", "others"]
+    assert [query.text for query in ranked(members, everything=False)] == ["others"]
+    assert [query.text for query in ranked(members, everything=True)] == ["SHOW STATUS", "others"]

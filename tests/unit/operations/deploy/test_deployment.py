@@ -27,7 +27,7 @@ def made(name: str, kind: str = CONFIG) -> dict[str, Any]:
 
 
 def creating(*resources: Mapping[str, Any]) -> list[dict[str, Any]]:
-    return [{"type": "creating", "resource": dict(one)} for one in resources]
+    return [{"type": "creating", "resource": dict(resource)} for resource in resources]
 
 
 USER = resource("user", SERVICE, id="u", dependencies=[file("")["urn"]])
@@ -99,7 +99,7 @@ def test_created_objects_are_adopted_and_other_operations_dropped(
         name = candidate["inputs"]["name"]
         return f"id of {name}" if name in exist else None
 
-    before = [dict(one) for one in resources]
+    before = [dict(resource) for resource in resources]
     state: dict[str, Any] = {"resources": resources, "pending_operations": pending}
     adopted = deployment.adopt(state, find)
     assert state == {"resources": after}
@@ -182,7 +182,7 @@ TAKEN_BACK: list[tuple[str, str | None, list[Any], list[Any]]] = [
 def test_an_unfinished_change(wanted: str | None, before: list[Any], after: list[Any]) -> None:
     changes = before != after
     state = {"resources": before}
-    restored = deployment.restore(state, {one["urn"]: wanted for one in before})
+    restored = deployment.restore(state, {resource["urn"]: wanted for resource in before})
     assert state["resources"] == after
     assert bool(restored) is changes
 

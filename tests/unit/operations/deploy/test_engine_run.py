@@ -31,7 +31,7 @@ def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def state(checkout: Path, types: list[str]) -> None:
-    resources = [{"type": one} for one in types]
+    resources = [{"type": type_} for type_ in types]
     directory = checkout / ".pulumi-state" / ".pulumi" / "stacks" / "galera-swarm"
     directory.mkdir(parents=True)
     (directory / "prod.json").write_text(json.dumps({"checkpoint": {"latest": {"resources": resources}}}))
@@ -46,7 +46,11 @@ def test_a_later_login_does_not_start_a_second_state(checkout: Path) -> None:
 def test_a_refused_first_run_does_not_block_the_login(checkout: Path) -> None:
     engine = Stacks(checkout).deployed(EVERYTHING)
     guard = engine[GUARD, "topology"].urn
-    early = [one.type for one in engine.registered.values() if guard not in {one.urn, *engine.before(one)}]
+    early = [
+        resource.type
+        for resource in engine.registered.values()
+        if guard not in {resource.urn, *engine.before(resource)}
+    ]
     state(checkout, ["pulumi:pulumi:Stack", *early])
     assert not EngineStack.open("prod").in_checkout
 
@@ -130,7 +134,7 @@ def test_what_a_stack_needs_follows_from_what_it_runs(
         return SimpleNamespace(images=["mariadb:10.11"], servers=[SimpleNamespace(os="DEBIAN_12_64")] * 2)
 
     def ask(_stack: EngineStack, *words: str) -> str:
-        listed = json.dumps([{"name": one} for one in known])
+        listed = json.dumps([{"name": name} for name in known])
         return listed if words[:2] == ("stack", "ls") else exported
 
     monkeypatch.setattr(EngineStack, "ask", ask)

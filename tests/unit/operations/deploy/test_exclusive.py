@@ -51,7 +51,7 @@ def test_only_a_deployed_stack_file_is_copied(rig, purpose, day, fails, is_kept)
         rig.state = state(rig.backend, day)
         if fails:
             raise ToolError(purpose)
-    assert [one["keep_stack_file"] for one in rig.copier] == [is_kept]
+    assert [call["keep_stack_file"] for call in rig.copier] == [is_kept]
 
 
 @pytest.mark.parametrize("is_outdated", [False, True])

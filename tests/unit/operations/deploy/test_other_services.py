@@ -43,7 +43,11 @@ def test_down_names_other_services_before_it_asks(monkeypatch, tmp_path, capsys,
     services = [service("our-service", OUR_NETWORK), *(others or ())]
 
     def fake_manager(command):
-        output = json.dumps(services) if "inspect" in command[-1] else " ".join(one["ID"] for one in services)
+        output = (
+            json.dumps(services)
+            if "inspect" in command[-1]
+            else " ".join(service["ID"] for service in services)
+        )
         return CompletedProcess(command, 255 if others is None else 0, output, "")
 
     monkeypatch.setattr(docker_objects, "_run", fake_manager)

@@ -30,7 +30,7 @@ class FakeServers:
         return [*command[:4], str(place / "lock"), str(place), command[-1]]
 
     def lock(self, purpose: str = "up", addresses: str = "abc") -> ServerLock:
-        servers = [{"hostname": f"db-{at}", "address": one} for at, one in enumerate(addresses, 1)]
+        servers = [{"hostname": f"db-{at}", "address": address} for at, address in enumerate(addresses, 1)]
         return ServerLock("prod", purpose, servers, [], self.root)
 
 
@@ -59,7 +59,7 @@ def test_a_refusal_names_holder_purpose_and_time(servers: FakeServers) -> None:
 def test_lost_servers_block_nothing_and_one_common_server_excludes(servers: FakeServers) -> None:
     servers.failing = dict.fromkeys("ab", "ssh: connect to host: No route to host")
     with servers.lock() as first:
-        assert [one.name for one in first.held] == ["db-3"]
+        assert [session.name for session in first.held] == ["db-3"]
         servers.failing = {}
         with pytest.raises(LockedError, match="is locked"), servers.lock():
             pytest.fail("two holders")
@@ -76,7 +76,7 @@ def test_a_refused_key_differs_from_a_lost_server(servers: FakeServers) -> None:
         "b": "connect to host b: Permission denied",
     }
     with servers.lock() as lock:
-        assert [one.is_denied for one in lock.sessions] == [True, False, False]
+        assert [session.is_denied for session in lock.sessions] == [True, False, False]
 
 
 def test_a_killed_holder_frees_the_lock_and_its_run_counts_as_abandoned(servers: FakeServers) -> None:
@@ -88,7 +88,7 @@ def test_a_killed_holder_frees_the_lock_and_its_run_counts_as_abandoned(servers:
     assert subprocess.run([sys.executable, "-c", program, servers.root], check=False).returncode == -9
     for expected, line in (("abandoned", "alive"), ("abandoned", "ended"), ("locked", "alive")):
         with servers.lock() as lock:
-            assert {one.answer for one in lock.sessions} == {expected}
+            assert {session.answer for session in lock.sessions} == {expected}
             lock.send(line)
 
 
@@ -113,7 +113,7 @@ def test_a_rebooted_server_is_locked_again(servers: FakeServers, monkeypatch: py
 def test_a_server_is_spared_only_while_another_holds_the_lock(servers, addresses, meanwhile):
     with servers.lock("patch", addresses) as lock:
         with lock.sparing("db-1"):
-            assert [one.name for one in lock.held] == meanwhile
+            assert [session.name for session in lock.held] == meanwhile
         assert len(lock.held) == len(addresses)
 
 
