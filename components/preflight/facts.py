@@ -32,7 +32,10 @@ class Address(NamedTuple):
 
 
 def facts_script(disk: DiskPlan, images: Sequence[str], encrypted: bool = False) -> str:
-    """A script for `bash -s` as root. It shares functions with host preparation, so that both agree."""
+    """Return a script for `bash -s` as root.
+
+    It shares functions with host preparation, so that both agree.
+    """
     plan = HostPlan(disk=disk, encrypted_overlay=encrypted)
     parts = [family_check(), kernel_checks(plan), engine_control(plan.engine), disk_check(disk)]
     values = {name: value for part in parts for name, value in part.values.items()}
@@ -61,55 +64,55 @@ class Facts:
         return cls(reported)
 
     def all(self, key: str) -> Sequence[str]:
-        """Every value of a key."""
+        """Return every value of a key."""
         return self.reported.get(key, ())
 
     def one(self, key: str) -> str:
-        """The first value of a key; empty if there is none."""
+        """Return the first value of a key; empty if there is none."""
         return next(iter(self.all(key)), "")
 
     def number(self, key: str) -> int:
-        """The first value of a key as a number; 0 if there is none."""
+        """Return the first value of a key as a number; 0 if there is none."""
         return int(self.one(key) or 0)
 
     @cached_property
     def info(self) -> Mapping[str, Any]:
-        """`docker info`; empty where no daemon answers."""
+        """Return the output of `docker info`; empty where no daemon answers."""
         info = self._document("info")
         return info if info.get("ServerVersion") else {}
 
     @cached_property
     def claim(self) -> Mapping[str, Any]:
-        """`stack`, `name` and `id` under which a stack uses the server; empty if none does."""
+        """Return the `stack`, `name` and `id` under which a stack uses the server; empty if none does."""
         return self._document("claim")
 
     @property
     def has_foreign_engine(self) -> bool:
-        """Whether there is a Docker daemon that the stack did not install."""
+        """Return whether there is a Docker daemon that the stack did not install."""
         return self.one("engine") == "installed" and not self.one("engine-is-ours")
 
     @property
     def docker_version(self) -> str:
-        """The version of the running daemon, or else of the package to install; empty if unknown."""
+        """Return the version of the running daemon, or else of the package to install; empty if unknown."""
         return str(self.info.get("ServerVersion") or self.one("offered"))
 
     def is_counting(self, client: str) -> bool:
-        """Whether a firewall rule such as `ufw limit` has counted a connection from that address."""
-        return any(ip_address(one) == ip_address(client) for one in self.all("counted"))
+        """Return whether a firewall rule such as `ufw limit` has counted a connection from that address."""
+        return any(ip_address(address) == ip_address(client) for address in self.all("counted"))
 
     @property
     def disk_gb(self) -> int | None:
-        """Whole GiB of the data disk; None without one."""
+        """Return the size of the data disk in whole GiB; None without one."""
         return (sum(map(int, self.all("disk-sectors"))) * 512) >> 30 or None
 
     @property
     def addresses(self) -> list[Address]:
-        """The addresses that another server could reach."""
+        """Return the addresses that another server could reach."""
         found = [Address(ip, name, int(mtu)) for ip, name, mtu in map(str.split, self.all("address"))]
-        return [one for one in found if not _LOCAL_INTERFACE.match(one.interface)]
+        return [address for address in found if not _LOCAL_INTERFACE.match(address.interface)]
 
     def user_of(self, port: int, protocol: str) -> str | None:
-        """The container or program that serves a port; None if it is free."""
+        """Return the container or program that serves a port; None if it is free."""
         for line in self.all("container"):
             for first, last, kind in _PUBLISHED.findall(line):
                 if kind == protocol and int(first) <= port <= int(last or first):

@@ -19,7 +19,7 @@ class Finding:
 
 
 def report(stack: str, problems: Sequence[Finding]) -> str:
-    """The message with which a run ends before it has changed anything."""
+    """Return the message with which a run ends before it has changed anything."""
     noun = "problem" if len(problems) == 1 else "problems"
     head = f"The servers of stack {stack} have {len(problems)} {noun}; nothing has been changed."
     return "\n".join([head, *(f"  - {problem}" for problem in problems)])

@@ -39,7 +39,7 @@ class Surveyed:
 
     @property
     def public_ip(self) -> str:
-        """The SSH address, unless it is a host name or a private address."""
+        """Return the SSH address, unless it is a host name or a private address."""
         address = self.login.address
         if not is_address(address) or ip_address(address).is_loopback or self.login.jump:
             return ""
@@ -47,8 +47,8 @@ class Surveyed:
 
 
 def disk_of(settings: Settings, name: str) -> DiskPlan:
-    """The data disk of one server; none for a server that was removed from the list."""
-    plans = (host_plan(settings, one).disk for one in settings.servers if one.name == name)
+    """Return the data disk of one server; none for a server that was removed from the list."""
+    plans = (host_plan(settings, server).disk for server in settings.servers if server.name == name)
     return next(plans, DiskPlan(filesystem="none"))
 
 
@@ -63,26 +63,31 @@ class Group:
         private_ips: Mapping[str, str] | None = None,
     ) -> None:
         self._settings, self._entries, self._records = settings, entries, settings.records
-        self._contacts = {one.name: one for one in contacts}
-        self._new = [one.name for one in contacts if entries and not self._is_claimed(one)]
-        self._ips = private_ips or {one.name: self._private_ip(one) for one in contacts}
-        kept = {name: hardware.recorded(one) for name, one in self._records.items() if name in entries}
+        self._contacts = {contact.name: contact for contact in contacts}
+        self._new = [contact.name for contact in contacts if entries and not self._is_claimed(contact)]
+        self._ips = private_ips or {contact.name: self._private_ip(contact) for contact in contacts}
+        kept = {name: hardware.recorded(record) for name, record in self._records.items() if name in entries}
         self.hardware = dict(kept)
-        for one in contacts if entries else ():
-            before = None if one.name in self._new else self.hardware[one.name]
-            self.hardware[one.name] = hardware.to_size_by(one, before, settings)
+        for contact in contacts if entries else ():
+            before = None if contact.name in self._new else self.hardware[contact.name]
+            self.hardware[contact.name] = hardware.to_size_by(contact, before, settings)
         self._sizes, self._sizes_before = (
-            sizing.environment(settings.config, one) for one in (self.hardware, kept)
+            sizing.environment(settings.config, hardware) for hardware in (self.hardware, kept)
         )
-        links = [at.mtu for one in contacts for at in one.facts.addresses if at.ip == self._ips[one.name]]
-        recorded = next((int(one["mtu"]) for one in self._records.values()), None)
+        links = [
+            at.mtu
+            for contact in contacts
+            for at in contact.facts.addresses
+            if at.ip == self._ips[contact.name]
+        ]
+        recorded = next((int(record["mtu"]) for record in self._records.values()), None)
         # The overlay network cannot be changed under a running cluster, so the first measurement stays.
         self.mtu = settings.network.mtu or recorded or min([DEFAULT_MTU, *links])
 
     @property
     def staying(self) -> list[Contact]:
-        """The machines that the stack runs on already."""
-        return [one for one in self._contacts.values() if self._is_claimed(one)]
+        """Return the machines that the stack runs on already."""
+        return [contact for contact in self._contacts.values() if self._is_claimed(contact)]
 
     @property
     def new(self) -> list[Contact]:
@@ -99,16 +104,20 @@ class Group:
         found += lost.returned(self.staying, self._settings)
         if not thorough and not self._new:
             return found
-        usable = [one for one in self._contacts.values() if one not in twins and self._ips[one.name]]
+        usable = [
+            contact for contact in self._contacts.values() if contact not in twins and self._ips[contact.name]
+        ]
         found += docker_rules.encryption(usable, self._settings)
         found += reach.for_each(usable, lambda source: self._reach(source, usable, thorough=thorough))
         if thorough:
-            found += reach.overlay([one for one in usable if one.name not in self._new], self._settings)
+            found += reach.overlay(
+                [contact for contact in usable if contact.name not in self._new], self._settings
+            )
             found += virtual_ip.findings(usable, self._ips, self._settings)
         return found
 
     def surveyed(self, name: str) -> Surveyed:
-        """For a server that is down, the recorded values."""
+        """Return the surveyed values, or the recorded ones for a server that is down."""
         server, before = self._contacts.get(name), self._records.get(name, {})
         login = server.login if server else Login.from_output(before["login"])
         private_ip = self._ips[name] if server else before["privateIp"]
@@ -137,7 +146,10 @@ class Group:
         return record is not None and server.facts.claim.get("id") == record["serverId"]
 
     def _private_ip(self, server: Contact) -> str:
-        """Empty if the server has no suitable address, or several that are equally suitable."""
+        """Return the private address.
+
+        The result is empty if the server has no suitable one, or several that are equally suitable.
+        """
         own = [address.ip for address in server.facts.addresses]
         if given := self._entries[server.name].private_ip:
             return given if given in own else ""
@@ -146,7 +158,7 @@ class Group:
 
     def _twin(self, server: Contact) -> Finding | None:
         """Reports a machine that is listed twice. The entry that the stack already uses is kept."""
-        for other in sorted(self._contacts.values(), key=lambda one: one.name in self._new):
+        for other in sorted(self._contacts.values(), key=lambda contact: contact.name in self._new):
             if other is server:
                 break
             if other.facts.one("instance") == server.facts.one("instance"):
@@ -174,7 +186,7 @@ class Group:
         if locked := rules.locked_disk(server):
             yield locked
             return  # the other checks would judge the empty mount point
-        members = sum(one.server.name == name for one in settings.members)
+        members = sum(member.server.name == name for member in settings.members)
         yield from hardware.room(server, self._sizes, {} if is_new else self._sizes_before, members)
         if is_new or thorough:
             yield from rules.system(server, is_new=is_new)
@@ -198,7 +210,7 @@ class Group:
             if thorough or settings.database.auto_size is not False:
                 yield from hardware.changed(server, record, settings)
             yield from rules.ports(
-                server, [one for one in ports_of(settings.config, name) if str(one) not in record["ports"]]
+                server, [port for port in ports_of(settings.config, name) if str(port) not in record["ports"]]
             )
         if thorough:
             yield from rules.shared_users(server)
@@ -206,11 +218,17 @@ class Group:
     def _reach(self, source: Contact, usable: Sequence[Contact], *, thorough: bool) -> list[Finding]:
         is_new = source.name in self._new
         others = [
-            one for one in usable if one is not source and (thorough or is_new or one.name in self._new)
+            contact
+            for contact in usable
+            if contact is not source and (thorough or is_new or contact.name in self._new)
         ]
-        closed = [one.name for one in others if one.facts.claim] if is_new else []
+        closed = [contact.name for contact in others if contact.facts.claim] if is_new else []
         found = reach.paths(
-            source, {one: self._ips[one.name] for one in others}, self.mtu, self._settings, skip_ports=closed
+            source,
+            {contact: self._ips[contact.name] for contact in others},
+            self.mtu,
+            self._settings,
+            skip_ports=closed,
         )
         return found + (reach.registries(source, self._settings) if is_new or thorough else [])
 
@@ -225,6 +243,6 @@ def _encrypted_mounts(server: Contact | None, before: Mapping[str, Any] | None) 
 
 
 def _new_id(server: Contact, private_ip: str, former: str) -> str:
-    """A server ID that preview and `up` agree on, and that differs from this name's previous ID."""
+    """Return a server ID that preview and `up` agree on, and that differs from this name's previous ID."""
     seed = json.dumps([server.name, server.login.host_key, server.facts.one("machine"), private_ip, former])
     return str(10**8 + int(hashlib.sha256(seed.encode()).hexdigest(), 16) % (9 * 10**8))

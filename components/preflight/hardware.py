@@ -19,18 +19,21 @@ _FIELDS = {
 
 
 def recorded(record: Mapping[str, Any]) -> Hardware:
-    """What a server's record has. Without `database.autoSize` that is only the memory."""
+    """Return what a server's record has. Without `database.autoSize` that is only the memory."""
     return Hardware(**{field: int(record.get(key, 0)) for field, (key, _, _) in _FIELDS.items()})
 
 
 def record(hardware: Hardware, settings: Settings) -> dict[str, int]:
-    """The keys to record."""
+    """Return the keys to record."""
     fields = ["memory_mb"] if settings.database.auto_size is False else _FIELDS
     return {_FIELDS[field][0]: getattr(hardware, field) for field in fields}
 
 
 def _differences(server: Contact, before: Hardware) -> dict[str, int]:
-    """The measurements that are over 10 % larger or 20 % smaller. A new kernel or ballooning causes less."""
+    """Return the measurements that are over 10 % larger or 20 % smaller.
+
+    A new kernel or ballooning causes less.
+    """
     now = {field: server.facts.number(fact) for field, (_, fact, _) in _FIELDS.items()}
     old = vars(before)
     return {
@@ -39,8 +42,10 @@ def _differences(server: Contact, before: Hardware) -> dict[str, int]:
 
 
 def to_size_by(server: Contact, before: Hardware | None, settings: Settings) -> Hardware:
-    """The hardware to size members by. before: None if new. Without `autoSize` the first measurement
-    stays."""
+    """Return the hardware to size members by. `before` is None for a new server.
+
+    Without `autoSize` the first measurement stays.
+    """
     if before and settings.database.auto_size is False:
         return before
     old = before or Hardware()

@@ -17,7 +17,7 @@ _RUNBOOK = "docs/runbooks/servers.md"
 
 
 def has_only_staying_voters(staying: Sequence[Contact]) -> bool:
-    """False while the swarm has a leader, and counts on a manager that is not among these."""
+    """Return False while the swarm has a leader, and counts on a manager that is not among these."""
     nodes = {_swarm(server).get("NodeID") for server in staying}
     return all(voter in nodes for server in staying for voter in server.facts.all("voter"))
 
@@ -25,7 +25,7 @@ def has_only_staying_voters(staying: Sequence[Contact]) -> bool:
 def obstacles(
     lost: Collection[str], staying: Sequence[Contact], new: Sequence[Contact], settings: Settings
 ) -> Iterator[Finding]:
-    """Why the servers `lost`, whose machines no longer answer, cannot be given up yet."""
+    """Yield why the servers `lost`, whose machines no longer answer, cannot be given up yet."""
     names, volume = ", ".join(lost), f"{settings.database.cluster_name}-data"
     views = [view for server in staying if (view := _last_view(server, settings))]
     fix = f'start them again, or follow "Most servers are lost" in {_RUNBOOK}'
@@ -37,15 +37,18 @@ def obstacles(
         )
     if not any(server.facts.all("voter") for server in staying):
         yield Finding(names, "lost", "the swarm has no leader without them", fix)
-    for server in (one for one in new if volume in one.facts.all("galera-volume")):
+    for server in (contact for contact in new if volume in contact.facts.all("galera-volume")):
         problem = f"the volume {volume} holds a database that could compete with the survivor's"
         yield Finding(server.name, "data", problem, "save what you need of it, and delete that Docker volume")
 
 
 def returned(staying: Sequence[Contact], settings: Settings) -> Iterator[Finding]:
-    """Managers that another manager has given up by `--force-new-cluster`. They may run a second swarm."""
-    leading = {one.name: voters for one in staying if (voters := one.facts.all("voter"))}
-    for server in (one for one in staying if _swarm(one).get("ControlAvailable")):
+    """Report managers that another manager has given up by `--force-new-cluster`.
+
+    They may run a second swarm.
+    """
+    leading = {contact.name: voters for contact in staying if (voters := contact.facts.all("voter"))}
+    for server in (contact for contact in staying if _swarm(contact).get("ControlAvailable")):
         if without := [
             name for name, voters in leading.items() if _swarm(server).get("NodeID") not in voters
         ]:
@@ -63,7 +66,7 @@ def _swarm(server: Contact) -> Mapping[str, Any]:
 
 
 def _last_view(server: Contact, settings: Settings) -> set[str]:
-    """The servers whose members were in the last Primary view of the member on this one."""
+    """Return the servers whose members were in the last Primary view of the member on this one."""
     cluster, numbers = settings.database.cluster_name, recorded_numbers(settings.records)
     notes = [line for line in server.facts.all("view") if line.startswith(f"{cluster}-data/")]
     members = notes[0].split()[-1].split(",") if notes else []

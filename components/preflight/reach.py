@@ -22,7 +22,7 @@ T = TypeVar("T")
 
 
 def for_each(servers: Sequence[T], work: Callable[[T], Sequence[Finding]]) -> list[Finding]:
-    """The findings of all servers, in their order; the work runs in parallel."""
+    """Return the findings of all servers, in their order; the work runs in parallel."""
     with ThreadPoolExecutor(max_workers=max(1, len(servers))) as pool:
         return [finding for found in pool.map(work, servers) for finding in found]
 
@@ -86,7 +86,8 @@ def registries(server: Contact, settings: Settings) -> list[Finding]:
         server,
         calls,
         lambda facts: (
-            Finding(server.name, "registry", f"it cannot reach {one}", fix) for one in facts.all("registry")
+            Finding(server.name, "registry", f"it cannot reach {registry}", fix)
+            for registry in facts.all("registry")
         ),
     )
 

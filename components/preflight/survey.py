@@ -49,12 +49,12 @@ class Survey:
 
     @property
     def problems(self) -> list[Finding]:
-        """The findings that stop a deployment."""
+        """Return the findings that stop a deployment."""
         return [finding for finding in self.findings if not finding.is_warning]
 
     @property
     def warnings(self) -> list[Finding]:
-        """The findings that do not stop a deployment."""
+        """Return the findings that do not stop a deployment."""
         return [finding for finding in self.findings if finding.is_warning]
 
 
@@ -90,7 +90,7 @@ def survey_existing(
         if any(not finding.is_warning for finding in findings):
             return Survey(findings=findings)
         servers = {name: group.surveyed(name) for name in by_name}
-        newer = [one.name for one in contacts if needs_alpn(one.facts.docker_version)]
+        newer = [contact.name for contact in contacts if needs_alpn(contact.facts.docker_version)]
         return Survey(
             findings=findings,
             servers=servers,
@@ -104,7 +104,7 @@ def survey_existing(
 def survey_ordered(
     settings: Settings, logins: Mapping[str, Login], private_ips: Mapping[str, str], diagnose: Diagnose
 ) -> Survey:
-    """The checks of a running stack, on servers that it has ordered."""
+    """Run the checks of a running stack, on servers that it has ordered."""
 
     def enter(name: str) -> Contact:
         dialer = Dialer(name=name, root=settings.root, sessions=sessions, seconds=ANSWER_SECONDS)
@@ -131,15 +131,26 @@ def _diagnosed(group: Group, deployed: Sequence[Contact], diagnose: Diagnose) ->
 
 def _lost(settings: Settings, group: Group, sessions: ExitStack) -> list[str]:
     """Replaced or removed servers whose recorded machines are gone. A single one needs no exception."""
-    records, kept = settings.records, set(settings.config.servers.names) - {one.name for one in group.new}
+    records, kept = (
+        settings.records,
+        set(settings.config.servers.names) - {contact.name for contact in group.new},
+    )
     leaving = sorted(set(records) - kept)
     if len(leaving) < 2 or settings.database.mode != "ordered" or not has_only_staying_voters(group.staying):
         return []
     contacts, failures = _contact_all(
         leaving, lambda name: _enter(settings, _recorded_entry(name, records[name]), sessions, thorough=False)
     )
-    lost = [one.name for one in contacts if one.facts.claim.get("id") != records[one.name]["serverId"]]
-    lost += [name for name, one in failures.items() if one.is_unreachable or one.finding.check == "host key"]
+    lost = [
+        contact.name
+        for contact in contacts
+        if contact.facts.claim.get("id") != records[contact.name]["serverId"]
+    ]
+    lost += [
+        name
+        for name, failure in failures.items()
+        if failure.is_unreachable or failure.finding.check == "host key"
+    ]
     return sorted(lost) if len(lost) > 1 else []
 
 
@@ -180,7 +191,7 @@ def _enter(settings: Settings, entry: ExistingServer, sessions: ExitStack, *, th
 
 
 def _is_as_recorded(entry: ExistingServer, record: Mapping[str, Any] | None) -> bool:
-    """Whether the entry still describes the recorded machine, judged without contacting it."""
+    """Return whether the entry still describes the recorded machine, judged without contacting it."""
     login = recorded_login(record)
     return (
         record is not None

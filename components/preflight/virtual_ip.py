@@ -10,11 +10,11 @@ from settings import Settings
 
 
 def findings(servers: Sequence[Contact], private_ips: Mapping[str, str], settings: Settings) -> list[Finding]:
-    """Before keepalived is set up, what the interfaces and routes tell; afterwards also whether it works."""
+    """Check the interfaces and routes and, once keepalived is set up, whether it works."""
     address = settings.load_balancer.address
     if not address or not servers:
         return []
-    sessions = {one.name: one.session for one in servers}
+    sessions = {server.name: server.session for server in servers}
     known = {name: private_ips[name] for name in sessions}
     try:
         seen = views(sessions, known, address, settings.load_balancer.stats_port)
@@ -22,4 +22,6 @@ def findings(servers: Sequence[Contact], private_ips: Mapping[str, str], setting
         return [Finding(servers[0].name, "virtual IP", str(exc), "run this again")]
     is_set_up = any(view.configured for view in seen.values())
     faults = [*unfit(seen, address), *(broken(seen, address) if is_set_up else ())]
-    return [Finding(one.server, "virtual IP", one.problem, one.fix, one.is_warning) for one in faults]
+    return [
+        Finding(fault.server, "virtual IP", fault.problem, fault.fix, fault.is_warning) for fault in faults
+    ]

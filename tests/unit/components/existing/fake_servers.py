@@ -80,9 +80,9 @@ class FakeServers(dict[str, FakeServer]):
             "route": ["default via 192.0.2.254 dev eth0", "10.0.0.0/24 dev eth1"],
         } | server.facts
         lines = [
-            f"{key} {one}"
+            f"{key} {value}"
             for key, values in facts.items()
-            for one in (values if isinstance(values, list) else [values])
+            for value in (values if isinstance(values, list) else [values])
         ]
         jump = (
             Login(address=entry.jump.host, user=entry.jump.user, host_key="ssh-ed25519 JUMP")

@@ -26,7 +26,7 @@ class Project:
 
         def program() -> None:
             pulumi.runtime.set_all_config(
-                {f"galera-swarm:{key}": json.dumps(one) for key, one in config.items()}
+                {f"galera-swarm:{key}": json.dumps(value) for key, value in config.items()}
             )
             deploy(load("dev", root=self.root))
 

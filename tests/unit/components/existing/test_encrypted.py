@@ -11,7 +11,9 @@ ROOT = "/var/lib/docker"
 
 def test_only_an_encrypted_server_changes_and_keeps_its_record_while_it_is_down(project: Project) -> None:
     before = project.up(listed(1, 2, 3))
-    assert not [one for one in before.of_type(EXISTING) if "encryptedMounts" in one.plain["record"]]
+    assert not [
+        resource for resource in before.of_type(EXISTING) if "encryptedMounts" in resource.plain["record"]
+    ]
     project.servers["192.0.2.2"].facts["encrypted-mount"] = ROOT
     after = project.up(listed(1, 2, 3))
     assert touched(after) == {f"{EXISTING} db-2": "update"}

@@ -36,14 +36,16 @@ def environment(engine: FakeEngine) -> dict[str, str]:
 
 def doctor(project: Project, **database: Any) -> list[str]:
     assert project.last
-    records = {one.name: one.plain["record"] for one in project.last.of_type(EXISTING)}
+    records = {resource.name: resource.plain["record"] for resource in project.last.of_type(EXISTING)}
     settings = sound({"servers": {"existing": ALL}, "database": database}, records=records)
     found = survey_existing(settings, settings.config.servers.existing or (), diagnose=lambda _: [])
-    return [str(one) for one in found.findings if "size:" in str(one) and one.server == "db-1"]
+    return [
+        str(finding) for finding in found.findings if "size:" in str(finding) and finding.server == "db-1"
+    ]
 
 
 def balancer(engine: FakeEngine) -> str:
-    texts = [b64decode(one.plain["data"]).decode() for one in engine.of_type(CONFIG)]
+    texts = [b64decode(config.plain["data"]).decode() for config in engine.of_type(CONFIG)]
     return next(text for text in texts if "listen writer" in text)
 
 

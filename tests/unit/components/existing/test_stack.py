@@ -18,20 +18,24 @@ from tests.unit.providers.ssh.fake_sshd import ed25519_text
 def test_nothing_is_ordered_and_what_was_measured_reaches_the_cluster(project: Project) -> None:
     project.servers["192.0.2.2"].facts = {"memory": 3900}
     engine = project.up(listed(1, 2, 3))
-    assert not [one for one in engine.registered.values() if "softlayer" in one.type]
-    assert not [one for one in project.root.rglob("*") if one.is_file()]
+    assert not [resource for resource in engine.registered.values() if "softlayer" in resource.type]
+    assert not [path for path in project.root.rglob("*") if path.is_file()]
     assert engine[NETWORK, "network"].plain["options"] == {"com.docker.network.driver.mtu": "1450"}
     assert (
         engine[SERVICE, "galera-1"].plain["taskSpec"]["containerSpec"]["env"]["GALERA_BUFFER_POOL_MB"]
         == "1920"
     )
-    assert [one["privateIp"] for one in engine.outputs["servers"]] == ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
+    assert [server["privateIp"] for server in engine.outputs["servers"]] == [
+        "10.0.0.1",
+        "10.0.0.2",
+        "10.0.0.3",
+    ]
 
 
 def test_every_service_can_be_declared(project: Project) -> None:
     services = ("etcd", "consul", "loadBalancer", "aerospike", "monitoring")
     engine = project.up(listed(1, 2, 3), **{name: {"enabled": True} for name in services})
-    ports = [one.plain["record"]["ports"] for one in engine.of_type(EXISTING)]
+    ports = [resource.plain["record"]["ports"] for resource in engine.of_type(EXISTING)]
     assert all({"3306/tcp", "6446/tcp", "53/udp", "2379/tcp"} <= set(own) for own in ports)
     assert ["9090/tcp" in own for own in ports] == [False, False, True]
 
@@ -60,7 +64,12 @@ def test_the_login_reaches_all_three_ssh_clients_and_the_state_holds_no_key_or_l
     assert docker["host"] == "ssh://deploy@192.0.2.1:2222"
     assert "-l ops -W '[192.0.2.1]:2222' bastion.example.com" in docker["sshOpts"]
     state = json.dumps(
-        [engine.outputs["access"], docker, connection, *(one.plain for one in engine.of_type(EXISTING))]
+        [
+            engine.outputs["access"],
+            docker,
+            connection,
+            *(resource.plain for resource in engine.of_type(EXISTING)),
+        ]
     )
     assert [text for text in ("PRIVATE KEY", str(project.root), str(Path.home())) if text in state] == []
 
@@ -87,7 +96,7 @@ def test_a_new_server_goes_last_whatever_its_name_and_joins_after_all_firewalls_
     assert [
         what for what in touched(grown) if what.startswith((SERVICE, COMMAND)) and "db-1" not in what
     ] == [f"{SERVICE} galera-4"]
-    assert {one.urn for one in grown.of_type(EXISTING)} <= grown.before(grown[NODE, "swarm-db-1"])
+    assert {resource.urn for resource in grown.of_type(EXISTING)} <= grown.before(grown[NODE, "swarm-db-1"])
     assert touched(project.up(listed(5, 6, 7)))[f"{EXISTING} db-1"] == "delete"
 
 
@@ -105,7 +114,10 @@ def test_a_reinstalled_server_is_a_new_one(project: Project) -> None:
 def test_another_address_of_the_same_machine_replaces_nothing(project: Project) -> None:
     project.up(listed(1, 2, 3))
     project.servers["198.51.100.2"] = project.servers["192.0.2.2"]
-    moved = [one | {"host": "198.51.100.2"} if one["name"] == "db-2" else one for one in listed(1, 2, 3)]
+    moved = [
+        server | {"host": "198.51.100.2"} if server["name"] == "db-2" else server
+        for server in listed(1, 2, 3)
+    ]
     assert set(touched(project.up(moved)).values()) == {"update"}
 
 
@@ -153,7 +165,7 @@ def test_a_change_that_cannot_work_ends_the_run_with_one_message(
 def public(project: Project, number: int, *private: str) -> dict[str, Any]:
     """An entry without privateIp, whose SSH arrives at a public address."""
     address = f"93.184.216.{number}"
-    project.servers[address].facts = {"address": [f"{one} eth0 1500" for one in (address, *private)]}
+    project.servers[address].facts = {"address": [f"{address} eth0 1500" for address in (address, *private)]}
     return {"name": f"db-{number}", "host": address}
 
 
@@ -173,4 +185,6 @@ def test_a_stack_that_runs_on_public_addresses_stays_there_and_grows(project: Pr
     entries = [{"name": f"db-{n}", "host": f"93.184.216.{n}"} for n in (1, 2, 3)]
     assert touched(project.up(entries, preview=True)) == {}
     grown = project.up([*entries, public(project, 4, "10.0.0.4")])
-    assert [one["privateIp"] for one in grown.outputs["servers"]] == [f"93.184.216.{n}" for n in (1, 2, 3, 4)]
+    assert [server["privateIp"] for server in grown.outputs["servers"]] == [
+        f"93.184.216.{n}" for n in (1, 2, 3, 4)
+    ]
