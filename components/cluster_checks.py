@@ -65,7 +65,7 @@ class ClusterChecks(pulumi.ComponentResource):
                 env={"CHECKS_ADDRESSES": args.addresses, "CHECKS_NODE": "{{.Node.ID}}"},
                 network_id=args.network_id,
                 search_domains=args.search_domains,
-                files=[SwarmFile(f"{name}-{role}", one, child) for role, one in files.items()],
+                files=[SwarmFile(f"{name}-{role}", file, child) for role, file in files.items()],
                 health=NO_HEALTH_CHECK,
                 memory_mb=_MEMORY_MB,
                 proof=ReadinessCheck(managers=args.managers),
@@ -76,12 +76,12 @@ class ClusterChecks(pulumi.ComponentResource):
 
 
 def agent_bundle() -> str:
-    """The script with which the container starts."""
+    """Return the script with which the container starts."""
     return python_bundle(Path(__file__).resolve().parents[1] / "services" / "checks", into="/opt/checks")
 
 
 def agent_config(members: str, root_password: str, authority: str | None) -> str:
-    """The text of the agent's secret (`Login` in checks_agent/sql.py)."""
+    """Return the text of the agent's secret (`Login` in checks_agent/sql.py)."""
     return json.dumps({"name": members, "password": root_password, "authority": authority or ""})
 
 
@@ -89,7 +89,7 @@ def _client_addresses(infra: Infrastructure) -> pulumi.Output[str]:
     balancer, hosts = infra.settings.load_balancer, infra.hosts
     ports = [port for role, port in balancer.ports.items() if role != "stats" and balancer.enabled]
     found = [(host, port) for host in hosts.values() for port in ports]
-    found = found or [(hosts[one.server.name], one.port) for one in infra.settings.members]
+    found = found or [(hosts[member.server.name], member.port) for member in infra.settings.members]
     return pulumi.Output.concat(
         *(
             pulumi.Output.concat(at.private_ip, f":{port},{at.hostname},", at.node_id, " ")
@@ -103,7 +103,9 @@ def _agents_account(infra: Infrastructure, galera: Cluster) -> DatabaseUser:
     """The backup and replication agents use it too. It keeps the old password while the members restart."""
     port = infra.settings.database.port
     args = DatabaseUserArgs(
-        members=[infra.hosts[one.server.name].ssh for one in infra.settings.members if one.port == port],
+        members=[
+            infra.hosts[member.server.name].ssh for member in infra.settings.members if member.port == port
+        ],
         port=port,
         root_password=galera.root_password,
         user=AGENT_USER,

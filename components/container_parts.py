@@ -38,13 +38,16 @@ class Volume:
 
     @property
     def is_local(self) -> bool:
-        """Whether its data is on one server's disk. Network devices look like `:/path` or `//host/share`."""
+        """Return whether its data is on one server's disk.
+
+        Network devices look like `:/path` or `//host/share`.
+        """
         device = self.options.get("device", "/")
         return device.startswith("/") and not device.startswith("//")
 
 
 def config(file: SwarmFile) -> docker.ServiceTaskSpecContainerSpecConfigArgs:
-    """A file from a Docker config, which is not secret."""
+    """Return a file from a Docker config, which is not secret."""
     return docker.ServiceTaskSpecContainerSpecConfigArgs(
         config_id=file.object_id,
         config_name=file.object_name,
@@ -56,7 +59,7 @@ def config(file: SwarmFile) -> docker.ServiceTaskSpecContainerSpecConfigArgs:
 
 
 def secret(file: SwarmFile) -> docker.ServiceTaskSpecContainerSpecSecretArgs:
-    """A file from a Docker secret, which is mounted from memory."""
+    """Return a file from a Docker secret, which is mounted from memory."""
     return docker.ServiceTaskSpecContainerSpecSecretArgs(
         secret_id=file.object_id,
         secret_name=file.object_name,
@@ -68,7 +71,7 @@ def secret(file: SwarmFile) -> docker.ServiceTaskSpecContainerSpecSecretArgs:
 
 
 def mount(volume: Volume) -> docker.ServiceTaskSpecContainerSpecMountArgs:
-    """A volume mount. The driver is named only if there are options."""
+    """Return a volume mount. The driver is named only if there are options."""
     options = docker.ServiceTaskSpecContainerSpecMountVolumeOptionsArgs(
         driver_name="local", driver_options=dict(volume.options)
     )
@@ -82,14 +85,14 @@ def mount(volume: Volume) -> docker.ServiceTaskSpecContainerSpecMountArgs:
 
 
 def bind(source: str, target: str) -> docker.ServiceTaskSpecContainerSpecMountArgs:
-    """A read-only bind mount of a server's file, which must exist when the container starts."""
+    """Return a read-only bind mount of a server's file, which must exist when the container starts."""
     return docker.ServiceTaskSpecContainerSpecMountArgs(
         type="bind", source=source, target=target, read_only=True
     )
 
 
 def healthcheck(health: Health) -> docker.ServiceTaskSpecContainerSpecHealthcheckArgs:
-    """A health check. An empty command disables the image's own."""
+    """Return a health check. An empty command disables the image's own."""
     return docker.ServiceTaskSpecContainerSpecHealthcheckArgs(
         tests=["CMD", *health.command] if health.command else ["NONE"],
         interval=health.interval,

@@ -63,7 +63,10 @@ class DatabaseAccess:
         self.private_writers, self.private_readers = _private(infra, writers), _private(infra, readers)
 
     def password(self, user: str, host: str = "%") -> pulumi.Output[str]:
-        """The password of an account in `database.users`, a secret. Raises RunError for any other account."""
+        """Return the password of an account in `database.users`, a secret.
+
+        Raises RunError for any other account.
+        """
         account = f"{user}@{host}"
         if account not in self._passwords:
             declared = ", ".join(self._passwords) or "none"
@@ -73,7 +76,9 @@ class DatabaseAccess:
 
     @cached_property
     def ready(self) -> pulumi.Resource:
-        """For `depends_on`: the accounts exist, and a login has worked on each member and load balancer."""
+        """Return a resource for `depends_on`: the accounts exist, and a login has worked on each member and
+        load balancer.
+        """
         # Pulumi ignores a dependency on an empty component, so this is a resource that records nothing.
         return Revisions("database-ready", {}, pulumi.ResourceOptions(depends_on=self._needed))
 
@@ -87,13 +92,15 @@ class Deployment(Infrastructure):
     @classmethod
     def of(cls, infra: Infrastructure, database: DatabaseAccess) -> "Deployment":
         """Extend `infra`. Its cached CA and images are kept, because they cannot be declared twice."""
-        deployment = cls(database=database, **{one.name: getattr(infra, one.name) for one in fields(infra)})
+        deployment = cls(
+            database=database, **{field.name: getattr(infra, field.name) for field in fields(infra)}
+        )
         vars(deployment).update(vars(infra))
         return deployment
 
     @property
     def after_database(self) -> pulumi.ResourceOptions:
-        """Like `on_swarm`, for a service that must not start or change before its login works."""
+        """Act like `on_swarm`, for a service that must not start or change before its login works."""
         waiting = pulumi.ResourceOptions(depends_on=[self.database.ready])
         return pulumi.ResourceOptions.merge(self.on_swarm, waiting)
 
@@ -105,7 +112,7 @@ class Deployment(Infrastructure):
 
 
 def _private(infra: Infrastructure, ports: Sequence[tuple[str, int]]) -> pulumi.Output[list[Address]]:
-    """The private address of each named server, with its port."""
+    """Return the private address of each named server, with its port."""
     return pulumi.Output.all(*[infra.hosts[server].private_ip for server, _ in ports]).apply(
         lambda hosts: [Address(host, port) for host, (_, port) in zip(hosts, ports, strict=True)]
     )

@@ -25,11 +25,19 @@ T = TypeVar("T")
 
 
 def existing_fleet(settings: Settings) -> Fleet:
-    """The listed servers. Everything waits for their survey, which ends the run if it finds a problem."""
+    """Return the listed servers.
+
+    Everything waits for their survey, which ends the run if it finds a problem.
+    """
     listed = _Listed(settings)
     identities: list[ServerIdentity] = [
         # Changing the datacenter does not replace an existing server.
-        {"name": name, "datacenter": "", "identity": listed.of(name, lambda one: one.server_id), "shape": {}}
+        {
+            "name": name,
+            "datacenter": "",
+            "identity": listed.of(name, lambda server: server.server_id),
+            "shape": {},
+        }
         for name in listed.names
     ]
     return Fleet(
@@ -55,7 +63,7 @@ class _Listed:
         self.survey: pulumi.Output[Survey] = pulumi.Output.from_input(self._surveyed())
 
     def of(self, name: str, read: Callable[[Surveyed], pulumi.Input[T]]) -> pulumi.Output[T]:
-        """An output read from one server's survey; unknown in a preview until its address is known."""
+        """Return an output read from one server's survey; unknown in a preview until its address is known."""
         found = self.survey
         if name in self._pending:
             found = self._pending[name].apply(lambda _: self.survey)
@@ -85,16 +93,16 @@ class _Listed:
     def _ssh(self, name: str) -> SshInputs:
         entry = self._entries[name]
         ssh: SshInputs = {
-            "host": self.of(name, lambda one: one.login.address),
+            "host": self.of(name, lambda server: server.login.address),
             "port": entry.port,
             "user": entry.user,
-            "hostKey": self.of(name, lambda one: one.login.host_key or ""),
+            "hostKey": self.of(name, lambda server: server.login.host_key or ""),
             "privateKey": "",
-            "keyFile": self.of(name, lambda one: one.login.key_file or ""),
-            "tunnel": self.of(name, lambda one: one.login.as_inputs().get("tunnel")),
+            "keyFile": self.of(name, lambda server: server.login.key_file or ""),
+            "tunnel": self.of(name, lambda server: server.login.as_inputs().get("tunnel")),
         }
         if entry.jump:
-            ssh["jump"] = self.of(name, lambda one: one.login.as_inputs()["jump"])
+            ssh["jump"] = self.of(name, lambda server: server.login.as_inputs()["jump"])
         return ssh
 
     def _connection(self, login: Login) -> remote.ConnectionArgs:
@@ -118,7 +126,10 @@ class _Listed:
         return remote.ConnectionArgs(**hop(login), proxy=proxy)
 
     def _agent(self, login: Login) -> str:
-        """The socket with the login's keys. It is relative to the project, where Pulumi starts plugins."""
+        """Return the socket with the login's keys.
+
+        It is relative to the project, where Pulumi starts plugins.
+        """
         digest = hashlib.sha256(f"{self._settings.first_name} {login.key_file}".encode()).hexdigest()
         socket = f".pulumi-home/agents/{digest[:12]}"
         if socket not in self._agents and not pulumi.runtime.is_dry_run():
@@ -128,30 +139,30 @@ class _Listed:
 
     def _claim(self, name: str, ssh: Mapping[str, SshInputs], opts: pulumi.ResourceOptions) -> Machine:
         settings = self._settings
-        peers = [self.of(other, lambda one: (one.server_id, one.private_ip)) for other in self.names]
+        peers = [self.of(other, lambda server: (server.server_id, server.private_ip)) for other in self.names]
         claimed = ExistingServer(
             name,
             ExistingServerArgs(
                 name=name,
                 stack=settings.first_name,
                 ssh=ssh[name],
-                server_id=self.of(name, lambda one: one.server_id),
+                server_id=self.of(name, lambda server: server.server_id),
                 peers=pulumi.Output.all(*peers).apply(dict),
                 others=[ssh[other] for other in self.names if other != name],
                 mirrors=settings.host.registry_mirrors,
-                record=self.of(name, lambda one: one.record),
+                record=self.of(name, lambda server: server.record),
             ),
             opts,
         )
         return Machine(
             server_id=claimed.id,
             number=claimed.id.apply(int),
-            public_ip=self.of(name, lambda one: one.public_ip),
-            private_ip=self.of(name, lambda one: one.private_ip),
+            public_ip=self.of(name, lambda server: server.public_ip),
+            private_ip=self.of(name, lambda server: server.private_ip),
             ssh=ssh[name],
-            connection=self.of(name, lambda one: self._connection(one.login)),
-            access=self.of(name, lambda one: one.login.as_output()),
-            docker_host=self.of(name, lambda one: one.login.url),
-            docker_options=lambda _alone: self.of(name, lambda one: one.login.openssh_options(None)),
-            disks_gb=self.of(name, lambda one: [0, one.record["diskGb"] or 0]),
+            connection=self.of(name, lambda server: self._connection(server.login)),
+            access=self.of(name, lambda server: server.login.as_output()),
+            docker_host=self.of(name, lambda server: server.login.url),
+            docker_options=lambda _alone: self.of(name, lambda server: server.login.openssh_options(None)),
+            disks_gb=self.of(name, lambda server: [0, server.record["diskGb"] or 0]),
         )

@@ -60,17 +60,17 @@ class Infrastructure:
 
     @property
     def managers(self) -> list[SshInputs]:
-        """SSH to the swarm's managers."""
+        """Return the SSH inputs of the swarm's managers."""
         return [server.ssh for server in self.servers[: len(self.settings.managers)]]
 
     @property
     def search_domains(self) -> Sequence[str]:
-        """DNS search domains that each service has to be given."""
+        """Return the DNS search domains that each service has to be given."""
         return self.settings.host.service_search_domains
 
     @cached_property
     def hosts(self) -> Mapping[str, ServiceHost]:
-        """Every server by name, in order."""
+        """Return every server by name, in order."""
         return {
             server.hostname: ServiceHost(
                 hostname=server.hostname,
@@ -90,19 +90,19 @@ class Infrastructure:
 
     @cached_property
     def authority(self) -> CertificateAuthority:
-        """The stack's CA, created on first use."""
+        """Return the stack's CA, created on first use."""
         return CertificateAuthority(
             "authority", CertificateAuthorityArgs(stack_name=self.settings.first_name)
         )
 
     @cached_property
     def other_ends(self) -> dict[str, pulumi.Input[str]]:
-        """The expiry of certificates that `authority` did not issue, by name, in ISO 8601."""
+        """Return the expiry of certificates that `authority` did not issue, by name, in ISO 8601."""
         return {}
 
     @property
     def certificate_ends(self) -> dict[str, pulumi.Input[str]]:
-        """The expiry of every certificate declared so far. Reading it does not create the CA."""
+        """Return the expiry of every certificate declared so far. Reading it does not create the CA."""
         authority: CertificateAuthority | None = vars(self).get("authority")
         return {**self.other_ends, **(authority.ends if authority else {})}
 
@@ -131,7 +131,7 @@ class Infrastructure:
         reference = self._pin(name, image, self._pull(f"{name}-tag", image, self.servers[0]))
         pulls = [self._pull(f"{name}-{server.hostname}", reference, server) for server in self.servers]
         # A URN waits for its resource. Unlike an ID, it is known in the preview that adds a server.
-        return pulumi.Output.all(reference, *[one.urn for one in pulls]).apply(lambda known: str(known[0]))
+        return pulumi.Output.all(reference, *[pull.urn for pull in pulls]).apply(lambda known: str(known[0]))
 
     def _pull(self, name: str, image: pulumi.Input[str], server: Server) -> pulumi.Resource:
         args = ImagePrefetchArgs(

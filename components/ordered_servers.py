@@ -22,7 +22,7 @@ _NO_USER_FILES = ("-F", "/dev/null", "-o", "GlobalKnownHostsFile=/dev/null")
 
 
 def ordered_fleet(settings: Settings, deployed: pulumi.StackReference) -> Fleet:
-    """The stack's guests. Its SSH key is made here if there is none."""
+    """Return the stack's guests. Its SSH key is made here if there is none."""
     pair = key_pair(settings.ssh_key_path, f"galera-swarm-{settings.first_name}")
     return Fleet(
         identities=[server_identity(server) for server in settings.servers],
@@ -109,7 +109,7 @@ def _address(
     recorded: pulumi.Input[Sequence[Mapping[str, Any]] | None],
     field: str,
 ) -> pulumi.Output[str]:
-    """The guest's address; in a preview, the one recorded for the same guest.
+    """Return the guest's address; in a preview, the one recorded for the same guest.
 
     A dynamic provider cannot declare which outputs an update keeps, so a preview treats them all as unknown,
     and with them everything on the server. An address never changes without the guest's ID.
@@ -128,7 +128,7 @@ def _address(
 
 
 def _ssh_options(host_key: str, key: Path, root: Path, *, alone: bool) -> list[str]:
-    """OpenSSH options that verify the server by its recorded host key, without a known_hosts file.
+    """Return OpenSSH options that verify the server by its recorded host key, without a known_hosts file.
 
     They are inputs of the Docker provider in running stacks, so any edit would show as a change of it.
     """
@@ -142,5 +142,7 @@ def _ssh_options(host_key: str, key: Path, root: Path, *, alone: bool) -> list[s
 
 
 def _relative(path: Path, root: Path) -> Path:
-    """Relative to the project if it is inside: Pulumi starts plugins there, so a project can be moved."""
+    """Return the path relative to the project if it is inside: Pulumi starts plugins there, so a project can
+    be moved.
+    """
     return path.relative_to(root) if path.is_relative_to(root) else path

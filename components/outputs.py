@@ -65,16 +65,16 @@ def _database(settings: Settings, galera: Cluster, authority: pulumi.Input[str] 
 
 
 def _access(settings: Settings, server: Server, node: SwarmNode) -> pulumi.Output[dict[str, Any]]:
-    """How a server is reached, and the members on it. `member` is the first of them.
+    """Return how a server is reached, and the members on it. `member` is the first of them.
 
     The swarm knows it by `nodeId`, whatever its host name. An existing server's services have its `number`.
     """
-    members = [one for one in settings.members if one.server.name == server.hostname]
-    number = next(one.number for one in settings.servers if one.name == server.hostname)
+    members = [member for member in settings.members if member.server.name == server.hostname]
+    number = next(entry.number for entry in settings.servers if entry.name == server.hostname)
     entry = {
         "hostname": server.hostname,
         "member": members[0].name if members else None,
-        "members": [{"member": one.name, "service": one.service} for one in members],
+        "members": [{"member": member.name, "service": member.service} for member in members],
         "nodeId": node.id,
         **({"number": number} if server.engine.plan.existing else {}),
     }

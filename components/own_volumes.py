@@ -13,7 +13,7 @@ def guard_volumes(args: SwarmServiceArgs, settings: Settings) -> None:
     if args.everywhere or args.seats:
         return
     deployed_on, mounted = _deployed(args.service_name, settings)
-    for volume in (one.name for one in args.volumes if one.is_local and not one.disposable):
+    for volume in (volume.name for volume in args.volumes if volume.is_local and not volume.disposable):
         subject = f"the volume {volume} of service {args.service_name}"
         if volume in mounted and deployed_on and deployed_on != args.server:
             message = (
@@ -38,10 +38,10 @@ def guard_volumes(args: SwarmServiceArgs, settings: Settings) -> None:
 
 
 def _deployed(service: str, settings: Settings) -> tuple[str | None, set[str]]:
-    """The server to which the state pins a service, and the names of its volumes there."""
-    for one in settings.deployed:
-        if one["type"] == "docker:index/service:Service" and one["outputs"].get("name") == service:
-            task = one["outputs"]["taskSpec"]
+    """Return the server to which the state pins a service, and the names of its volumes there."""
+    for resource in settings.deployed:
+        if resource["type"] == "docker:index/service:Service" and resource["outputs"].get("name") == service:
+            task = resource["outputs"]["taskSpec"]
             rules = (task.get("placement") or {}).get("constraints") or ()
             server = next((rule.removeprefix(_PINNED) for rule in rules if rule.startswith(_PINNED)), None)
             return server, {mount.get("source") for mount in task["containerSpec"].get("mounts") or ()}

@@ -103,7 +103,7 @@ class Replication(pulumi.ComponentResource):
 
 
 def agent_bundle() -> str:
-    """The script with which the agents' containers start."""
+    """Return the script with which the agents' containers start."""
     return python_bundle(_SOURCES, into=_CONTAINER_DIR)
 
 
@@ -116,7 +116,7 @@ def agent_config(
     domain: int | None,
     members: Sequence[str] = (),
 ) -> str:
-    """The text of the agents' secret (replication_agent/config.py)."""
+    """Return the text of the agents' secret (replication_agent/config.py)."""
     config: dict[str, Any] = {
         "member": {"password": root_password, "authority": authority or ""},
         "source": {

@@ -11,7 +11,7 @@ from settings import Settings
 
 
 def doors(plan: FirewallPlan) -> list[dict[str, Any]]:
-    """The server firewall's public ports as security group rules, SSH first.
+    """Return the server firewall's public ports as security group rules, SSH first.
 
     IPv4 only: no server is ordered with an IPv6 address.
     """

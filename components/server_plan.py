@@ -28,7 +28,7 @@ def guest_args(
     groups: Mapping[str, pulumi.Input[int]] | None = None,
     security_group: pulumi.Input[int] | None = None,
 ) -> VirtualGuestArgs:
-    """The order for one server, marked as this stack's.
+    """Return the order for one server, marked as this stack's.
 
     groups: ids of the placement groups that the stack makes, by the names that servers give them.
     security_group: id of the group that it makes for the public interfaces.
@@ -70,16 +70,16 @@ def guest_args(
 
 
 def keyless_order(settings: Settings, server: Server) -> GuestInputs:
-    """The order for a price query: without the SSH key and placement group, which may not exist yet."""
+    """Return the order for a price query, without SSH key and placement group, which may not exist yet."""
     unmade = {"ssh_key_ids": None, "spread_group": None}
     return GuestInputs.from_props({**vars(guest_args(settings, server, 0)), **unmade})
 
 
 def host_plan(settings: Settings, server: Server) -> HostPlan:
-    """The preparation plan, which is the same for all servers with the same operating system."""
+    """Return the preparation plan, which is the same for all servers with the same operating system."""
     host = settings.host
-    public = [port for one in settings.services.values() for port in one.public_ports]
-    public += [one.port for one in host.public_ports if one.port not in public]
+    public = [port for service in settings.services.values() for port in service.public_ports]
+    public += [port.port for port in host.public_ports if port.port not in public]
     return HostPlan(
         system_update=host.update_packages,
         time=TimePlan(servers=host.ntp_servers or ((IBM_TIME_SERVER,) if server.private_only else ())),
@@ -95,7 +95,9 @@ def host_plan(settings: Settings, server: Server) -> HostPlan:
         firewall=FirewallPlan(
             enabled=host.firewall,
             public_ports=tuple(port for port in public if not host.has_sources(port)),
-            public_sources=tuple((one.port, source) for one in host.public_ports for source in one.sources),
+            public_sources=tuple(
+                (port.port, source) for port in host.public_ports for source in port.sources
+            ),
             restrict_private=bool(host.trusted_subnets),
             trusted_subnets=host.trusted_subnets,
         ),
@@ -105,12 +107,12 @@ def host_plan(settings: Settings, server: Server) -> HostPlan:
 
 
 def registry_accounts(settings: Settings) -> list[RegistryAccount]:
-    """The accounts with which servers pull images."""
+    """Return the accounts with which servers pull images."""
     return [
         RegistryAccount(
-            registry=one.registry, username=one.username, password=one.password.get_secret_value()
+            registry=auth.registry, username=auth.username, password=auth.password.get_secret_value()
         )
-        for one in settings.host.registry_auth
+        for auth in settings.host.registry_auth
     ]
 
 
@@ -142,12 +144,13 @@ def _disk_plan(disk: DataDisk, server: Server) -> DiskPlan:
 
 
 def instance_type(server: Server) -> str:
-    """The value of the Docker daemon's label `instance_type`: the flavor, or the kind of guest."""
+    """Return the value of the Docker daemon's label `instance_type`: the flavor, or the kind of guest."""
     return server.flavor or ("local_disk_guest" if server.local_disk else "public_cloud")
 
 
 def server_identity(server: Server) -> ServerIdentity:
-    """The server for the topology guard: a digest of what replaces it, and what restarts or renames it.
+    """Return the server for the topology guard: a digest of what replaces it, and what restarts or renames
+    it.
 
     The SSH key is left out, since it can be changed on a running server.
     """
@@ -167,11 +170,11 @@ def server_identity(server: Server) -> ServerIdentity:
 
 
 def is_unjudged(server: Server, judged: Sequence[Mapping[str, Any]]) -> bool:
-    """Whether a targeted run skips the guard, which has not checked the server as it is now declared.
+    """Return whether a targeted run skips the guard, which has not checked the server as it is now declared.
 
     judged: the servers in the guard's state, which such a run returns unchanged.
     """
-    return all(changed(server_identity(server), one) for one in judged)
+    return all(changed(server_identity(server), identity) for identity in judged)
 
 
 #: Left out of the digest when unset, so that digests from before these keys existed stay the same.

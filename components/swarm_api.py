@@ -33,7 +33,7 @@ _AGENT_SECONDS = 5
 def swarm_api(
     first: Server, deployed: pulumi.StackReference, opts: pulumi.ResourceOptions
 ) -> docker.Provider:
-    """The provider of everything on the swarm."""
+    """Return the provider of everything on the swarm."""
     isolated = _ignores_user_settings(deployed)
     pulumi.export(RECORD, isolated.apply(lambda yes: IGNORED if yes else None))
     empty = isolated.apply(lambda yes: "" if yes else None)
@@ -51,8 +51,9 @@ def swarm_api(
 
 
 def _ignores_user_settings(deployed: pulumi.StackReference) -> pulumi.Output[bool]:
-    """Whether the provider ignores user settings: in a new stack, in one that already did, and whenever the
-    environment would redirect an older stack's provider to another daemon."""
+    """Return whether the provider ignores user settings: in a new stack, in one that already did, and
+    whenever the environment would redirect an older stack's provider to another daemon.
+    """
     misled = any(os.environ.get(name) for name in _MISLEADING)
     return pulumi.Output.all(deployed.get_output("servers"), deployed.get_output(RECORD)).apply(
         lambda known: misled or known[0] is None or known[1] == IGNORED

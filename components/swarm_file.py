@@ -67,7 +67,7 @@ class SwarmFile(pulumi.ComponentResource):
 
 
 def _without_dependencies(content: pulumi.Output[str]) -> pulumi.Output[str]:
-    """The same content, without its dependencies on other resources.
+    """Return the same content, without its dependencies on other resources.
 
     A server is replaced by deleting it first, and Pulumi then also deletes whatever an unknown property of it
     would replace. That would include a config or secret, but not its service, which is only updated. Docker

@@ -89,7 +89,7 @@ def _cluster(infra: Infrastructure) -> ClusterArgs:
 
 
 def _sizes(infra: Infrastructure) -> Mapping[str, pulumi.Input[str]]:
-    """The sizing variables. For existing servers, their values are known only after the survey."""
+    """Return the sizing variables. For existing servers, their values are known only after the survey."""
     config = infra.settings.config
     if infra.hardware is None:
         return sizing.environment(config)
@@ -101,7 +101,8 @@ def _init_scripts(settings: Settings) -> InitScripts:
     """Scripts get a default database only if exactly one is declared; `settings` refuses any that need it."""
     database = settings.database
     declared = [
-        (one.name, one.charset, one.effective_collation(database.flavor)) for one in database.databases
+        (entry.name, entry.charset, entry.effective_collation(database.flavor))
+        for entry in database.databases
     ]
     return InitScripts(
         files={script.name: str(script.resolve()) for script in settings.init_scripts},
@@ -120,12 +121,14 @@ def _services(infra: Infrastructure) -> list[SeatedService]:
             hosts=[infra.hosts[member.server.name] for member in members],
             volume=volume_name(service) if is_persistent else None,
         )
-        for (service, port), members in groupby(settings.members, lambda one: (one.service, one.port))
+        for (service, port), members in groupby(
+            settings.members, lambda member: (member.service, member.port)
+        )
     ]
 
 
 def _etcd_access(infra: Infrastructure, etcd: Etcd) -> EtcdDoor:
-    """How members reach etcd: over the overlay network, by the names in etcd's certificates."""
+    """Return how members reach etcd: over the overlay network, by the names in etcd's certificates."""
     name = infra.settings.database.cluster_name
     client = infra.authority.issue(
         f"{name}-etcd-client", common_name=f"{name} members", usages=["client"], opts=infra.on_swarm

@@ -9,18 +9,20 @@ _STEP = 8
 
 
 def segments_of_servers(settings: Settings) -> dict[str, int]:
-    """Each server's segment by its name; empty if the cluster does not use segments."""
+    """Return each server's segment by its name; empty if the cluster does not use segments."""
     segments = datacenters.segments(settings.config)
     return {server.name: segments[server.datacenter] for server in settings.servers} if segments else {}
 
 
 def segment_variable(segments: Mapping[str, int], server: str) -> dict[str, str]:
-    """The environment of a container that is pinned to that server."""
+    """Return the environment of a container that is pinned to that server."""
     return {datacenters.SEGMENT: str(segments[server])} if segments else {}
 
 
 def segment_template(settings: Settings) -> dict[str, str]:
-    """The environment of a service with tasks on many servers, as a template that Swarm expands per task."""
+    """Return the environment of a service with tasks on many servers, as a template that Swarm expands per
+    task.
+    """
     servers, segments = settings.config.servers, datacenters.segments(settings.config)
     if not segments:
         return {}

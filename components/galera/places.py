@@ -31,5 +31,9 @@ class Place:
 
 
 def places_of(services: Sequence[SeatedService]) -> list[Place]:
-    """All seats, in the order in which they are filled."""
-    return [Place(of=one, host=host, rank=rank) for one in services for rank, host in enumerate(one.hosts, 1)]
+    """Return all seats, in the order in which they are filled."""
+    return [
+        Place(of=service, host=host, rank=rank)
+        for service in services
+        for rank, host in enumerate(service.hosts, 1)
+    ]

@@ -15,7 +15,9 @@ class ScriptError(ValueError):
 
 @functools.cache
 def without_comments(name: str, text: str) -> str:
-    """The script without comments and blank lines. The shebang stays; other languages are left as they are.
+    """Return the script without comments and blank lines.
+
+    The shebang stays; other languages are left as they are.
 
     Raises:
         ScriptError: the script uses syntax that could be misread.

@@ -84,12 +84,12 @@ class SqlObjects(pulumi.ComponentResource):
             )
         # For `status`: a refresh rewrites the resources above, but not these.
         self.register_outputs(
-            {"declaredUsers": grants, "declaredDatabases": [one.name for one in args.databases]}
+            {"declaredUsers": grants, "declaredDatabases": [database.name for database in args.databases]}
         )
 
 
 def _grants(user: UserConfig) -> list[Grant]:
     return [
-        {"on": one.on, "privileges": [*one.privileges, *["GRANT OPTION"] * one.grant_option]}
-        for one in user.grants
+        {"on": grant.on, "privileges": [*grant.privileges, *["GRANT OPTION"] * grant.grant_option]}
+        for grant in user.grants
     ]

@@ -30,7 +30,10 @@ _PATIENT_WATCHDOGS = {
 
 
 def galera_environment(database: Database, *, wan: bool) -> dict[str, str]:
-    """wan: whether the cluster uses segments. The user's provider options win."""
+    """Return the members' Galera variables. `wan` says whether the cluster uses segments.
+
+    The user's provider options win.
+    """
     is_tolerant = wan or database.failure_detection != "fast"
     options = (_TOLERANT if is_tolerant else {}) | (_WAN if wan else {})
     options |= provider_options.chosen(database.my_cnf)

@@ -35,15 +35,18 @@ class MemberTls:
 
     @property
     def environment(self) -> dict[str, pulumi.Input[str]]:
-        """The members' TLS variables. `oldest_id` restarts them when an old CA is dropped, because a running
-        Galera only ever adds CAs (`load_crypto_context` in its gu_asio.cpp)."""
+        """Return the members' TLS variables.
+
+        `oldest_id` restarts them when an old CA is dropped, because a running Galera only ever adds CAs
+        (`load_crypto_context` in its gu_asio.cpp).
+        """
         between = {"GALERA_TLS_MEMBERS": self.members, "GALERA_TLS_AUTHORITY": self.oldest_id or ""}
         # `required` is also passed as `optional`, so that switching between them restarts no member.
         return {"GALERA_TLS_CLIENTS": "optional", **(between if self.members != "none" else {})}
 
     @property
     def spoken(self) -> dict[str, str]:
-        """The values of `database.tls` whose change restarts the members."""
+        """Return the values of `database.tls` whose change restarts the members."""
         return {"clients": "optional", "members": self.members}
 
     @property
@@ -53,7 +56,7 @@ class MemberTls:
 
     @property
     def volumes(self) -> list[Volume]:
-        """The volumes to mount in the members' containers."""
+        """Return the volumes to mount in the members' containers."""
         return [Volume(name=self.volume, target=_INSIDE)]
 
     def laid_on(self, hosts: Sequence[ServiceHost], parent: pulumi.Resource) -> list[pulumi.Resource]:
@@ -70,13 +73,13 @@ class MemberTls:
                     parent=parent, depends_on=[*host.ready, self.network], deleted_with=host.ready[0]
                 ),
             )
-            for host in {one.hostname: one for one in hosts}.values()
+            for host in {host.hostname: host for host in hosts}.values()
         ]
 
 
 @renamed_keyword("ground", "infra")
 def member_tls(infra: Infrastructure) -> MemberTls | None:
-    """The members' TLS setup from the settings; None without TLS."""
+    """Return the members' TLS setup from the settings; None without TLS."""
     tls, name = infra.settings.database.tls, infra.settings.database.cluster_name
     if tls.clients == "none":
         return None
@@ -113,7 +116,7 @@ def demand_tls(infra: Infrastructure, after: Sequence[pulumi.Resource]) -> list[
 
 @renamed_keyword("ground", "infra")
 def trusted_by_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
-    """The CA certificate with which clients verify the members; None if they need none."""
+    """Return the CA certificate with which clients verify the members; None if they need none."""
     tls = infra.settings.database.tls
     if tls.clients == "none":
         return None
@@ -126,7 +129,7 @@ def trusted_by_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
 
 @renamed_keyword("ground", "infra")
 def trusted_by_own_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
-    """The CA certificate with which the program and agents verify the members; None if they cannot.
+    """Return the CA certificate with which the program and agents verify the members; None if they cannot.
 
     These clients change after the members, and only `members: required` is two steps away from members
     without a certificate. A user-supplied certificate lacks the names that they connect to.
@@ -147,8 +150,9 @@ def _user_certificate(infra: Infrastructure) -> pulumi.Output[str] | None:
 
 
 def _issued_certificate(infra: Infrastructure) -> pulumi.Output[str]:
-    """One server certificate for all members, with all their names and addresses: through a load balancer, a
-    client connects to one server and may reach the member on another."""
+    """Return one server certificate for all members, with all their names and addresses: through a load
+    balancer, a client connects to one server and may reach the member on another.
+    """
     settings = infra.settings
     name = settings.database.cluster_name
     virtual = [address] if (address := settings.load_balancer.address) else []

@@ -21,7 +21,10 @@ _BUFFER_POOL_MB = 32
 def tried(
     name: str, cluster: ClusterArgs, members: Sequence[MemberVolume], parent: pulumi.Resource
 ) -> TriedConfiguration:
-    """The check that mariadbd accepts the configuration. Whatever (re)starts a member must depend on it."""
+    """Return the check that mariadbd accepts the configuration.
+
+    Whatever (re)starts a member must depend on it.
+    """
     # With derived sizes, these files would take gigabytes beside those of the running member.
     options = {name: value for name, value in cluster.options.items() if name not in (REDO_LOG, GCACHE)}
     settings = {"GALERA_CLUSTER_NAME": "trial", "GALERA_MEMBER": "trial", **options}
@@ -43,6 +46,6 @@ def tried(
 
 
 def trial_scripts(flavor: Name) -> str:
-    """The bundle that runs the validation inside the image (services/galera/server/trial)."""
+    """Return the bundle that runs the validation inside the image (services/galera/server/trial)."""
     texts = script_texts(flavor)
     return bundle({name: texts[name] for name in (TRIAL, *_NEEDED)}, into=INSIDE, start=TRIAL)

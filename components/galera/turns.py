@@ -11,7 +11,7 @@ import pulumi
 
 
 def waves(members: int, cluster: int = 0) -> list[range]:
-    """The batches of member positions that may start or change together, of sizes 1, 1, 2, 4, …
+    """Return the batches of member positions that may start or change together, of sizes 1, 1, 2, 4, …
 
     Each Synced member can be a donor, so batches double. None exceeds what the quorum can lose, because a
     rolling change uses the same batches. cluster: the cluster's size, if it is larger than `members`.
@@ -27,7 +27,8 @@ def waves(members: int, cluster: int = 0) -> list[range]:
 
 
 def turns(members: int, last: int | None, gone: Collection[int] = ()) -> list[list[int]]:
-    """The member indices in batches. last: the writer, which goes alone; None before the cluster exists.
+    """Return the member indices in batches. `last` is the writer, which goes alone, or None before the
+    cluster exists.
 
     gone: permanently lost members, which the others do not wait for. Each also goes alone, since it counts in
     the quorum if it does come back.
@@ -49,18 +50,20 @@ class Turns:
         self._members, self._last, self._gone = members, last, gone
 
     def ahead(self, index: int, proofs: Sequence[pulumi.Resource]) -> pulumi.Output[pulumi.Resource]:
-        """The readiness checks (`proofs`) of the previous batch, which depend on all earlier ones."""
+        """Return the readiness checks of the previous batch, which depend on all earlier ones."""
 
         def earlier(known: list[list[int]]) -> list[pulumi.Output[str]]:
             own = next(number for number, batch in enumerate(known) if index in batch)
-            return [proofs[one].urn for one in known[own - 1]] if own else []
+            return [proofs[dependency].urn for dependency in known[own - 1]] if own else []
 
         return self._all(earlier)
 
     def just_before(
         self, index: int, services: Mapping[int, pulumi.Output[str]]
     ) -> pulumi.Output[pulumi.Resource]:
-        """The previous service in the same batch, so that a scale-down removes them singly, from the last."""
+        """Return the previous service in the same batch, so that a scale-down removes them singly, from the
+        last.
+        """
 
         def before(known: list[list[int]]) -> list[pulumi.Output[str]]:
             batch = next(batch for batch in known if index in batch)
@@ -70,7 +73,9 @@ class Turns:
         return self._all(before)
 
     def unless_born(self, first: pulumi.Resource) -> pulumi.Output[pulumi.Resource]:
-        """The first member's service, which the initial bootstrap needs; nothing once the cluster exists."""
+        """Return the first member's service, which the initial bootstrap needs; nothing once the cluster
+        exists.
+        """
         return cast(
             "pulumi.Output[pulumi.Resource]",
             self._last.apply(lambda last: None if last is not None else first),

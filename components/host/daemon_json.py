@@ -34,7 +34,7 @@ class DaemonSettings:
 def daemon_settings(
     plan: EnginePlan, *, filesystem: Filesystem, datacenter: str, instance_type: str
 ) -> DaemonSettings:
-    """The settings for one server.
+    """Return the settings for one server.
 
     They never include `hosts` (the API stays on its local socket, since TCP would give root to anyone who
     connects) or `live-restore` (which Docker refuses in a swarm). Without a data disk, Docker picks the

@@ -10,7 +10,7 @@ from components.host.script import Part, shell
 
 
 def helpers(existing: ExistingPlan) -> Part:
-    """The functions that the parts below call."""
+    """Return the functions that the parts below call."""
     return Part(values={"login_user": existing.user}, functions=shell("existing"))
 
 

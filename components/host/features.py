@@ -5,7 +5,7 @@ from components.host.script import Part, shell
 
 
 def kernel_checks(plan: HostPlan) -> Part:
-    """The check of each of `required_features`; it changes nothing but which modules are loaded."""
+    """Return the check of each of `required_features`; it changes nothing but which modules are loaded."""
     features = required_features(plan)
     return Part(
         values={

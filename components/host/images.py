@@ -36,7 +36,7 @@ def image_prefetch(images: Sequence[str], accounts: Sequence[RegistryAccount] = 
 
 
 def client_config(image: str, accounts: Sequence[RegistryAccount]) -> str:
-    """A config.json for the Docker client that pulls this image; empty without an account for it."""
+    """Return a config.json for the Docker client that pulls this image; empty without an account for it."""
     registry = split(image)[0]
     for account in accounts:
         if registry_named(account.registry) == registry:

@@ -130,7 +130,7 @@ class HostFacts:
 
     @property
     def fqdn(self) -> str:
-        """The name with its domain."""
+        """Return the name with its domain."""
         return f"{self.hostname}.{self.domain}" if self.domain else self.hostname
 
 
@@ -144,13 +144,13 @@ class HostEntry:
 
     @property
     def line(self) -> str:
-        """`address fqdn hostname`."""
+        """Return the line `address fqdn hostname`."""
         names = [f"{self.hostname}.{self.domain}"] if self.domain else []
         return " ".join([self.address, *names, self.hostname])
 
 
 def required_features(plan: HostPlan) -> tuple[Feature, ...]:
-    """The kernel features that a plan needs, in the order in which they are checked."""
+    """Return the kernel features that a plan needs, in the order in which they are checked."""
     disk: dict[str, Sequence[Feature]] = {
         "btrfs": [Feature.BTRFS],
         "ext4": [Feature.EXT4],

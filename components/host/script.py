@@ -32,26 +32,26 @@ class Part:
 
 @cache
 def shell(name: str) -> str:
-    """The bash functions of `shell/NAME.sh`, without the comment lines at its head."""
+    """Return the bash functions of `shell/NAME.sh`, without the comment lines at its head."""
     lines = (_SHELL_DIR / f"{name}.sh").read_text(encoding="utf-8").splitlines()
     body = dropwhile(lambda line: line.startswith("#") or not line, lines)
     return "\n".join(body)
 
 
 def assignment(name: str, value: Value) -> str:
-    """One quoted bash assignment; a sequence becomes an array."""
+    """Return one quoted bash assignment; a sequence becomes an array."""
     if isinstance(value, str | int):
         return f"{name}={shlex.quote(str(value))}"
     return f"{name}=({' '.join(shlex.quote(item) for item in value)})"
 
 
 def standalone(*head: str, values: Mapping[str, Value], body: str) -> str:
-    """A program that stays on the host: its first lines, the values, and `shell/BODY.sh`."""
+    """Return a program that stays on the host: its first lines, the values, and `shell/BODY.sh`."""
     return "\n".join([*head, *(assignment(name, value) for name, value in values.items()), shell(body)])
 
 
 def render(*, host: str, parts: Sequence[Part], closing: str, lock: str = "host") -> str:
-    """The whole script for `host`: parts with a title are the numbered steps, and `closing` prints the
+    """Return the whole script for `host`: parts with a title are the numbered steps, and `closing` prints the
     result.
 
     Scripts of the same `lock` wait for each other on the host.

@@ -21,8 +21,9 @@ from components.host.updates import automatic_updates
 
 
 def preparation_script(plan: HostPlan, facts: HostFacts) -> str:
-    """The script that takes a new server to a running Docker. Its arguments are daemon.json and the restart
-    key.
+    """Return the script that takes a new server to a running Docker.
+
+    Its arguments are daemon.json and the restart key.
 
     The operating system, kernel and disk are checked before anything is touched. It prints the preparation's
     id, which stays the same until the operating system is reloaded.
@@ -50,7 +51,7 @@ def preparation_script(plan: HostPlan, facts: HostFacts) -> str:
 
 
 def settings_for(plan: HostPlan, *, datacenter: str, instance_type: str) -> DaemonSettings:
-    """daemon.json of one server under `plan`."""
+    """Return the daemon.json of one server under `plan`."""
     return daemon_settings(
         plan.engine, filesystem=plan.disk.filesystem, datacenter=datacenter, instance_type=instance_type
     )

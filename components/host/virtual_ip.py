@@ -25,7 +25,9 @@ class VirtualIpPlan:
 
 
 def keepalived_config(plan: VirtualIpPlan, own: str) -> str:
-    """keepalived.conf for the server with the private address `own`. The script prepends `$INTERFACE`.
+    """Return the keepalived.conf for the server with the private address `own`.
+
+    The script prepends `$INTERFACE`.
 
     Priorities only keep two servers from taking over at the same moment. With `nopreempt` the address never
     moves back, since every move cuts connections.

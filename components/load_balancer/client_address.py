@@ -23,12 +23,12 @@ _RULES = f"""\
 
 
 def additions(is_on: bool) -> tuple[str, str]:
-    """The rules of a section, and the header of its health check."""
+    """Return the rules of a section, and the header of its health check."""
     return (_RULES, _CHECK_HEADER) if is_on else ("", "")
 
 
 def secret_section(exchange_token: str) -> str:
-    """The configuration with the token, which does not let a load balancer into the members' exchange."""
+    """Return the configuration with the token, which gives no access to the members' exchange."""
     token = hashlib.sha256(f"load-balancer/{exchange_token}".encode()).hexdigest()
     return f"\nglobal\n    set-var proc.token str({token})\n"
 

@@ -12,7 +12,7 @@ from settings.renamed import renamed_keyword
 
 @renamed_keyword("ground", "infra")
 def declare_virtual_ip(infra: Infrastructure, address: str, after: Sequence[pulumi.Resource]) -> VirtualIp:
-    """after: the load balancers, which have to answer keepalived's health check."""
+    """Declare the virtual IP `after` the load balancers, which have to answer keepalived's health check."""
     hosts, port = list(infra.hosts.values()), infra.settings.load_balancer.stats_port
     plan = pulumi.Output.all(*[host.private_ip for host in hosts]).apply(
         lambda known: VirtualIpPlan(address=address, private_ips=known, health_port=port)

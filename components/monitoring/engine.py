@@ -22,7 +22,9 @@ COMMAND = (
 
 @renamed_keyword("ground", "infra")
 def relay_engines(infra: Infrastructure, image: pulumi.Input[str], parent: pulumi.Resource) -> None:
-    """One relay on each server. image: the members', which is there already, and has socat."""
+    """Declare one relay on each server. `image` is the members' image, which is already pulled and contains
+    socat.
+    """
     for host in infra.hosts.values():
         args = SwarmServiceArgs(
             service_name=f"{SERVICE}-{host.number}",

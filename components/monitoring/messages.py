@@ -66,8 +66,8 @@ def alertmanager(alerts: Alerts, stack: str) -> str:
     integrations = dict[str, Any]()
     if alerts.mail.to:
         integrations["email_configs"] = [_mail(alerts.mail, stack)]
-    for one in receivers(alerts):
-        integrations[f"{one.kind}_configs"] = [{**_integration(one, stack), "send_resolved": True}]
+    for receiver in receivers(alerts):
+        integrations[f"{receiver.kind}_configs"] = [{**_integration(receiver, stack), "send_resolved": True}]
     route = {
         "receiver": "operators",
         "group_by": ["alertname"],

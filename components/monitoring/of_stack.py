@@ -98,7 +98,10 @@ def _output(section: MonitoringSection, host: ServiceHost) -> dict[str, pulumi.I
 def _targets(infra: Infrastructure, galera: Cluster) -> pulumi.Output[Targets]:
     settings, names = infra.settings, [*infra.hosts]
     managers = {server.name for server in settings.managers}
-    numbers, voters = {one.name: one.number for one in settings.servers}, settings.voters.get("etcd", [])
+    numbers, voters = (
+        {server.name: server.number for server in settings.servers},
+        settings.voters.get("etcd", []),
+    )
 
     def numbered(service: str, port: int, servers: Mapping[str, int]) -> list[Target]:
         return [
@@ -117,12 +120,12 @@ def _targets(infra: Infrastructure, galera: Cluster) -> pulumi.Output[Targets]:
             exporter=f"{MEMBERS}:{config.MEMBERS_PORT}",
             place=monitoring_place(settings.config),
             servers=[
-                replace(one, labels={"manager": "yes" if one.server in managers else "no"})
-                for one in numbered(SERVER, config.SERVER_PORT, numbers)
+                replace(target, labels={"manager": "yes" if target.server in managers else "no"})
+                for target in numbered(SERVER, config.SERVER_PORT, numbers)
             ],
             engines=[
-                replace(one, name=f"docker-{numbers[one.server]}")
-                for one in numbered(engine.SERVICE, engine.PORT, numbers)
+                replace(target, name=f"docker-{numbers[target.server]}")
+                for target in numbered(engine.SERVICE, engine.PORT, numbers)
             ],
             balancers=numbered(
                 "load-balancer", STATS_PORT, numbers if settings.load_balancer.enabled else {}
@@ -147,7 +150,7 @@ def _targets(infra: Infrastructure, galera: Cluster) -> pulumi.Output[Targets]:
         return addresses.apply(lambda known: targets(members, known))
     # In homogeneous mode, members are tasks of one service, with no individual names on the overlay network.
     return pulumi.Output.all(galera.endpoints, addresses).apply(
-        lambda known: targets([f"{one['host']}:{one['port']}" for one in known[0]], known[1])
+        lambda known: targets([f"{endpoint['host']}:{endpoint['port']}" for endpoint in known[0]], known[1])
     )
 
 
@@ -162,7 +165,7 @@ def _account(infra: Infrastructure, galera: Cluster) -> pulumi.Output[str]:
     """Declare the exporter's account. Only query statistics need a grant; status and variables do not."""
     database = infra.settings.database
     password = made_password("monitoring-account-password", pulumi.ResourceOptions(parent=galera))
-    member_servers = {one.server.name for one in infra.settings.members if one.port == database.port}
+    member_servers = {member.server.name for member in infra.settings.members if member.port == database.port}
     DatabaseUser(
         "monitoring-account",
         DatabaseUserArgs(

@@ -36,7 +36,7 @@ def try_monitoring(infra: Infrastructure) -> Trial:
     section = infra.settings.monitoring
     image = infra.pinned("monitoring", section.image)
     place = monitoring_place(infra.settings.config)
-    server = next(one for one in infra.servers if one.hostname == place)
+    server = next(server for server in infra.servers if server.hostname == place)
     opened = section.in_use(*section.PORTS)
     ports = TriedPortsArgs(
         ssh=server.ssh, server=place, ports={f"monitoring.{key}": port for key, port in opened.items()}
@@ -57,7 +57,7 @@ def try_monitoring(infra: Infrastructure) -> Trial:
 
 
 def _receivers(alerts: Alerts, server: Server, opts: pulumi.ResourceOptions) -> Iterator[TriedReceivers]:
-    mail, urls = alerts.mail, {one.key: one.url for one in receivers(alerts)}
+    mail, urls = alerts.mail, {receiver.key: receiver.url for receiver in receivers(alerts)}
     if not mail.to and not urls:
         return
     yield TriedReceivers(

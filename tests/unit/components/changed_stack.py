@@ -38,13 +38,13 @@ def changed(
         engine = run(lambda: deploy(replace(settings, deployed=deployed_resources())), previous=before, **how)
     operations = engine.operations
     steps = [
-        {"urn": urn, "op": operation, "oldState": {"custom": True, "inputs": one.plain}}
-        for urn, one in before.registered.items()
-        if (operation := operations.get(f"{one.type} {one.name}"))
+        {"urn": urn, "op": operation, "oldState": {"custom": True, "inputs": resource.plain}}
+        for urn, resource in before.registered.items()
+        if (operation := operations.get(f"{resource.type} {resource.name}"))
     ]
     diagnostics = [{"message": call.args[0]} for call in warn.call_args_list]
     return engine, "\n".join(losses({"steps": steps, "diagnostics": diagnostics}))
 
 
 def restarted(engine: FakeEngine) -> list[str]:
-    return [one.name for one in engine.of_type(SERVICE) if one.operation != "same"]
+    return [service.name for service in engine.of_type(SERVICE) if service.operation != "same"]

@@ -181,11 +181,11 @@ async def _wait_for_all() -> None:
             raise registering.unhandled_exception
         outstanding: list[asyncio.Future[Any]] = list(SETTINGS.outputs)
         SETTINGS.outputs.clear()
-        for one in outstanding:
-            if one.done():
-                one.result()
+        for future in outstanding:
+            if future.done():
+                future.result()
         if outstanding:
-            await asyncio.gather(*(one for one in outstanding if not one.done()))
+            await asyncio.gather(*(future for future in outstanding if not future.done()))
         elif not registering.rpcs:
             return
 

@@ -98,7 +98,7 @@ class Stacks:
 
 def numbered(engine: FakeEngine, type_: str, names: str) -> list[Registration]:
     """The resources `names` with 1, 2, 3, … in the place of the `#`, as many as there are."""
-    there = {one.name for one in engine.of_type(type_)}
+    there = {resource.name for resource in engine.of_type(type_)}
     found = []
     while (name := names.replace("#", str(len(found) + 1))) in there:
         found.append(engine[type_, name])
@@ -107,7 +107,7 @@ def numbered(engine: FakeEngine, type_: str, names: str) -> list[Registration]:
 
 def shown(*ones: Registration) -> set[str]:
     """Names of resources as they appear in the operations."""
-    return {f"{one.type} {one.name}" for one in ones}
+    return {f"{resource.type} {resource.name}" for resource in ones}
 
 
 def touched(engine: FakeEngine) -> dict[str, str]:

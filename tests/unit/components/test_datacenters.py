@@ -25,7 +25,9 @@ def environment(engine: FakeEngine, service: str) -> dict[str, str]:
 
 
 def restarted(engine: FakeEngine) -> set[str]:
-    return {one.name for one in engine.of_type(SERVICE) if one.operation not in ("same", "create")}
+    return {
+        service.name for service in engine.of_type(SERVICE) if service.operation not in ("same", "create")
+    }
 
 
 def again(stacks: Stacks, before: FakeEngine, changes: Mapping[str, Any]) -> tuple[FakeEngine, list[str]]:
@@ -35,7 +37,7 @@ def again(stacks: Stacks, before: FakeEngine, changes: Mapping[str, Any]) -> tup
     def program() -> None:
         settings = parse(raw, "dev", stacks.root, unaware=datacenters.runs_unaware(deployed_resources()))
         assert isinstance(settings, Settings), settings
-        warned.extend(one.key for one in settings.warnings)
+        warned.extend(warning.key for warning in settings.warnings)
         deploy(settings)
 
     return run(program, previous=before), warned
@@ -56,7 +58,7 @@ def test_one_datacenter_gets_none_of_it(stacks: Stacks) -> None:
     for service in ALL:
         assert "GALERA_SEGMENT" not in environment(engine, service)
         assert "send_window" not in environment(engine, service).get("GALERA_PROVIDER_OPTIONS", "")
-    assert [one.name for one in engine.of_type(CONFIG) if "nearby" in one.name] == []
+    assert [config.name for config in engine.of_type(CONFIG) if "nearby" in config.name] == []
 
 
 def test_homogeneous_members_get_it_by_their_host_name(stacks: Stacks) -> None:

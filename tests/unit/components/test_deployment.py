@@ -68,13 +68,13 @@ def test_the_access_agrees_with_the_outputs(stacks: Stacks, changes: dict[str, A
 
     outputs = opened(deployed(stacks, own, changes).outputs)
     readers = outputs["loadBalancer"]["reader"] if changes else outputs["database"]["endpoints"]
-    assert outputs["readers"] == [f"{one['host']}:{int(one['port'])}" for one in readers]
+    assert outputs["readers"] == [f"{reader['host']}:{int(reader['port'])}" for reader in readers]
     assert outputs["login"] == [outputs["databaseUserPasswords"]["demo@%"], outputs["databaseAuthority"]]
 
 
 @pytest.mark.parametrize("kind", [USER, SYNCED, "pulumi-python:dynamic/load-balancer:ServingBalancer"])
 def test_a_service_waits_until_a_login_works(pinned: FakeEngine, kind: str) -> None:
-    awaited = {one.urn for one in pinned.of_type(kind) if one.name != "agent-account"}
+    awaited = {resource.urn for resource in pinned.of_type(kind) if resource.name != "agent-account"}
     assert set() < awaited <= pinned.before(pinned[SERVICE, "notes"])
 
 

@@ -120,8 +120,8 @@ def test_live_keys_restart_nothing(stacks: Stacks) -> None:
     engine, asked = changed(stacks, stacks.deployed(EVERYTHING), EVERYTHING | keys)
     assert len(keys) > 25
     assert (restarted(engine), asked) == ([], "generated password wordpress-admin-password is deleted")
-    assert {one.operation for one in engine.of_type(REVISIONS)} == {"same"}
-    assert "replace" not in {one.operation for one in engine.of_type(GUEST)}
+    assert {resource.operation for resource in engine.of_type(REVISIONS)} == {"same"}
+    assert "replace" not in {guest.operation for guest in engine.of_type(GUEST)}
 
 
 def test_keys_that_restart_are_accepted_and_lose_no_data(stacks: Stacks) -> None:

@@ -74,9 +74,9 @@ def asked(engine: FakeEngine) -> dict[str, list[tuple[str, str, str]]]:
     jobs = json.loads(text(engine, CONFIG, "monitoring-config"))["scrape_configs"]
     return {
         job["job_name"]: [
-            (address, one["labels"]["instance"], one["labels"].get("server", ""))
-            for one in job["static_configs"]
-            for address in one["targets"]
+            (address, config["labels"]["instance"], config["labels"].get("server", ""))
+            for config in job["static_configs"]
+            for address in config["targets"]
         ]
         for job in jobs
         if "static_configs" in job
@@ -96,7 +96,7 @@ def test_the_metrics_relay_needs_no_ipv6(on: FakeEngine) -> None:
 
 def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
     engine = stacks.deployed({"loadBalancer.enabled": True})
-    assert not [one.name for one in engine.registered.values() if "monitoring" in one.name]
+    assert not [resource.name for resource in engine.registered.values() if "monitoring" in resource.name]
     assert not [key for key in engine.outputs if "monitoring" in key]
     assert "prometheus" not in text(engine, SECRET, "load-balancer-statistics")
 
@@ -142,24 +142,24 @@ def test_members_that_share_a_service_are_asked_at_their_servers(stacks: Stacks)
 
 def test_each_server_is_watched_and_one_keeps_the_figures(on: FakeEngine) -> None:
     watching = numbered(on, SERVICE, "monitoring-server-#")
-    places = [one.plain["taskSpec"]["placement"]["constraints"] for one in watching]
+    places = [resource.plain["taskSpec"]["placement"]["constraints"] for resource in watching]
     assert places == [[f"node.labels.galera-swarm.server==db-{n}"] for n in (1, 2, 3, 4)]
     kept = on[SERVICE, "monitoring"].plain["taskSpec"]["placement"]["constraints"]
     assert kept == places[3]
     opened = {
-        port["publishedPort"]: one.name
-        for one in on.of_type(SERVICE)
-        if one.name.startswith("monitoring")
-        for port in one.plain["endpointSpec"].get("ports") or ()
+        port["publishedPort"]: service.name
+        for service in on.of_type(SERVICE)
+        if service.name.startswith("monitoring")
+        for port in service.plain["endpointSpec"].get("ports") or ()
     }
     assert opened == {9090: "monitoring", 9093: "monitoring-alerts"}
 
 
 def test_of_an_engine_a_container_gets_nothing_but_the_socket_for_figures(on: FakeEngine) -> None:
     bound = [
-        (one.name, mount["source"], mount["readOnly"])
-        for one in on.of_type(SERVICE)
-        for mount in one.plain["taskSpec"]["containerSpec"].get("mounts") or ()
+        (service.name, mount["source"], mount["readOnly"])
+        for service in on.of_type(SERVICE)
+        for mount in service.plain["taskSpec"]["containerSpec"].get("mounts") or ()
         if mount["type"] == "bind"
     ]
     assert sorted(bound) == [
@@ -176,9 +176,9 @@ def test_figures_leave_room_for_a_member_on_the_same_disk(stacks: Stacks) -> Non
 def test_no_alert_begins_again_when_prometheus_does(on: FakeEngine) -> None:
     """It takes up those again that wait at least as long as its grace period; the others would seem over."""
     given = on[SERVICE, "monitoring"].plain["taskSpec"]["containerSpec"]["args"]
-    grace = next((one.partition("=")[2] for one in given if "for-grace-period=" in one), "10m")
+    grace = next((argument.partition("=")[2] for argument in given if "for-grace-period=" in argument), "10m")
     rules = (ROOT / "services" / "monitoring" / "alerts.yml").read_text()
-    waits = [minutes(one) for one in re.findall(r"for: (\w+)", rules)]
+    waits = [minutes(duration) for duration in re.findall(r"for: (\w+)", rules)]
     assert len(waits) == rules.count("- alert: ")
     assert min(filter(None, waits)) >= minutes(grace), "one without a wait fires at the first evaluation"
 
@@ -190,7 +190,7 @@ def minutes(duration: str) -> int:
 
 def test_its_own_pages_are_where_the_output_says(on: FakeEngine) -> None:
     container = on[SERVICE, "monitoring"].plain["taskSpec"]["containerSpec"]
-    (file,) = (one["fileName"] for one in container["configs"] if "pages" in one["configName"])
+    (file,) = (config["fileName"] for config in container["configs"] if "pages" in config["configName"])
     given = on.outputs["monitoring"]
     folder, _, name = file.rpartition("/")
     assert given["overview"] == f"{given['url']}/consoles/{name}"
@@ -204,7 +204,7 @@ def test_grafana_finds_figures_and_dashboards_from_the_first_minute(stacks: Stac
     word = "a$HOME$$word"
     engine = stacks.deployed({**ON, "monitoring.grafana.enabled": True, "monitoring.password": word})
     container = engine[SERVICE, "monitoring-grafana"].plain["taskSpec"]["containerSpec"]
-    files = {one["fileName"]: one for one in container["configs"] + container["secrets"]}
+    files = {file["fileName"]: file for file in container["configs"] + container["secrets"]}
     assert container["commands"] == ["/bin/sh", grafana.START]
     (source,) = json.loads(text(engine, SECRET, "monitoring-grafana-source"))["datasources"]
     assert source["url"] == "http://monitoring:9090"
@@ -216,7 +216,9 @@ def test_grafana_finds_figures_and_dashboards_from_the_first_minute(stacks: Stac
     }
     assert container["env"]["GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH"] in boards
     assert word not in json.dumps(container)
-    assert {one["fileUid"] for one in container["secrets"]} == {"472"}, "the image's user could not read it"
+    assert {secret["fileUid"] for secret in container["secrets"]} == {"472"}, (
+        "the image's user could not read it"
+    )
     assert engine.outputs["monitoring"]["grafana"].endswith(":3000")
     assert "grafana" not in on.outputs["monitoring"]
 
@@ -227,14 +229,18 @@ def test_agents_of_backups_write_where_the_server_is_watched(stacks: Stacks) -> 
 
     def mounts(name: str, deployed: FakeEngine = engine) -> dict[str, str]:
         container = deployed[SERVICE, name].plain["taskSpec"]["containerSpec"]
-        return {one["source"]: one["target"] for one in container["mounts"]}
+        return {mount["source"]: mount["target"] for mount in container["mounts"]}
 
     written, read = (mounts(name)["backup-figures"] for name in ("backup-1", "monitoring-server-1"))
     arguments = engine[SERVICE, "monitoring-server-1"].plain["taskSpec"]["containerSpec"]["args"]
     assert written == read
-    (directories,) = (one.partition("=")[2] for one in arguments if "textfile.directory" in one)
+    (directories,) = (
+        argument.partition("=")[2] for argument in arguments if "textfile.directory" in argument
+    )
     assert fnmatch(read, directories)
-    (no_disks,) = (one.partition("exclude=")[2] for one in arguments if "mount-points-exclude" in one)
+    (no_disks,) = (
+        argument.partition("exclude=")[2] for argument in arguments if "mount-points-exclude" in argument
+    )
     assert re.match(no_disks, read), "it would count as a disk"
     assert "backup-figures" not in mounts("monitoring-server-1", stacks.deployed(ON))
     assert "backup-figures" not in mounts("backup-1", stacks.deployed(backup))
@@ -242,9 +248,9 @@ def test_agents_of_backups_write_where_the_server_is_watched(stacks: Stacks) -> 
 
 def test_it_holds_up_no_member(on: FakeEngine) -> None:
     synced = {on[SYNCED, f"galera-{n}-synced"].urn for n in (1, 2, 3)}
-    for one in on.of_type(SERVICE):
-        if one.name.startswith("monitoring"):
-            assert synced <= on.before(one)
+    for service in on.of_type(SERVICE):
+        if service.name.startswith("monitoring"):
+            assert synced <= on.before(service)
     ahead = on.before(on[SERVICE, "galera-1"])
     assert {urn.rpartition("::")[2] for urn in ahead if "monitoring" in urn} == {"monitoring-ports"}
 
@@ -267,7 +273,7 @@ def test_query_statistics_reach_the_members_the_exporter_and_its_account(stacks:
 
 
 def test_passwords_are_in_secrets_only(on: FakeEngine) -> None:
-    shown = json.dumps([one.plain for one in on.of_type(SERVICE, CONFIG)], default=str)
+    shown = json.dumps([resource.plain for resource in on.of_type(SERVICE, CONFIG)], default=str)
     assert "hush" not in shown
     assert text(on, SECRET, "monitoring-stats-password") == "hush-of-the-balancer"
 
@@ -322,7 +328,7 @@ def test_each_alert_names_a_section_that_there_is() -> None:
     rules = (ROOT / "services" / "monitoring" / "alerts.yml").read_text()
     helps = re.findall(r"help: (\S+)#(\S+)", rules)
     assert len(helps) == rules.count("- alert: ")
-    assert [one for page, one in helps if one not in anchors(ROOT / page)] == []
+    assert [anchor for page, anchor in helps if anchor not in anchors(ROOT / page)] == []
 
 
 @pytest.mark.parametrize(
@@ -336,7 +342,9 @@ def test_each_alert_names_a_section_that_there_is() -> None:
 def test_each_configured_receiver_gets_alerts(alerts: dict[str, Any], kinds: set[str]) -> None:
     (receiver,) = json.loads(alertmanager(Alerts.model_validate_json(json.dumps(alerts)), "dev"))["receivers"]
     assert set(receiver) - {"name"} == kinds
-    assert [one["to"] for one in receiver.get("email_configs", ())] == ["a@b.c, d@e.f"] * ("mail" in alerts)
+    assert [config["to"] for config in receiver.get("email_configs", ())] == ["a@b.c, d@e.f"] * (
+        "mail" in alerts
+    )
 
 
 @pytest.mark.parametrize(

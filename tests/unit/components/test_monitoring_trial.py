@@ -35,13 +35,13 @@ def test_ports_rules_and_receivers_are_tried_before_any_member_is_touched(
         engine[TRIED_RULES, "monitoring-rules"],
         engine[TRIED_RECEIVERS, "monitoring-tried-receivers"],
     ]
-    services = [one for one in engine.of_type(SERVICE) if one.name.startswith("galera")]
+    services = [service for service in engine.of_type(SERVICE) if service.name.startswith("galera")]
     assert services
     for touching in (*services, *(engine[COMMAND, f"db-{n}-settings"] for n in (1, 2, 3))):
-        assert {one.urn for one in tried} <= engine.before(touching), touching.name
+        assert {resource.urn for resource in tried} <= engine.before(touching), touching.name
     prepared = numbered(engine, COMMAND, "db-#-preparation")
-    for one in tried[::2]:
-        assert [each.urn in engine.before(one) for each in prepared] == [False, False, False, True]
+    for resource in tried[::2]:
+        assert [each.urn in engine.before(resource) for each in prepared] == [False, False, False, True]
 
 
 def test_the_ports_of_all_that_is_on_are_tried_where_it_will_run(stacks: Stacks) -> None:
@@ -57,7 +57,8 @@ def test_what_was_tried_as_a_part_of_monitoring_is_not_tried_again(stacks: Stack
     before = copy(stacks.deployed(WITH_WORDS))
     component, tried = "galera-swarm:monitoring:Monitoring$", "pulumi-python:dynamic/monitoring:TriedR"
     before.registered = {
-        urn.replace(f"::{tried}", f"::{component}{tried}"): one for urn, one in before.registered.items()
+        urn.replace(f"::{tried}", f"::{component}{tried}"): resource
+        for urn, resource in before.registered.items()
     }
     assert len([urn for urn in before.registered if f"{component}{tried}" in urn]) == 2
     assert touched(stacks.deployed(WITH_WORDS, previous=before)) == {}

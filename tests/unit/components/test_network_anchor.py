@@ -7,7 +7,7 @@ def test_every_server_gets_one_on_the_members_network_without_their_secrets(stac
     engine = stacks.first(3)
     anchor, member = (engine[SERVICE, name].plain for name in ("network-anchor", "galera-1"))
     assert anchor["mode"] == {"global": True}
-    networks = [one["taskSpec"]["networksAdvanceds"][0] for one in (anchor, member)]
+    networks = [service["taskSpec"]["networksAdvanceds"][0] for service in (anchor, member)]
     assert networks[0] == {**networks[1], "aliases": []}
     inside = anchor["taskSpec"]["containerSpec"]
     assert inside["image"] == member["taskSpec"]["containerSpec"]["image"]
@@ -17,4 +17,6 @@ def test_every_server_gets_one_on_the_members_network_without_their_secrets(stac
 
 def test_it_changes_only_after_all_members_are_synced(stacks: Stacks) -> None:
     engine = stacks.first(3)
-    assert {one.urn for one in engine.of_type(SYNCED)} <= engine.before(engine[SERVICE, "network-anchor"])
+    assert {resource.urn for resource in engine.of_type(SYNCED)} <= engine.before(
+        engine[SERVICE, "network-anchor"]
+    )

@@ -33,7 +33,9 @@ EVERYTHING: dict[str, Any] = {
 
 def test_the_image_of_every_service_is_found_again_by_its_key(stacks: Stacks) -> None:
     state = stacks.deployed(EVERYTHING).registered.items()
-    resources = [{"urn": urn, "type": one.type, "outputs": opened(one.outputs)} for urn, one in state]
+    resources = [
+        {"urn": urn, "type": resource.type, "outputs": opened(resource.outputs)} for urn, resource in state
+    ]
     assert running.images(resources) == stacks.settings(EVERYTHING).config.images
 
 

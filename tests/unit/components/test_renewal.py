@@ -24,13 +24,15 @@ def renewed(stacks: Stacks) -> FakeEngine:
 
 def test_what_has_a_certificate_is_touched_and_nothing_else(renewed: FakeEngine) -> None:
     names = {what.split(" ")[1] for what in touched(renewed)}
-    services = {one.name for one in renewed.of_type(SERVICE) if one.operation != "same"}
+    services = {service.name for service in renewed.of_type(SERVICE) if service.operation != "same"}
     assert services == {f"{system}-{number}" for system in ("etcd", "consul") for number in (1, 2, 3)}
     others = {name for name in names if not name.startswith(("etcd", "consul"))}
     database = {"galera-certificate", *(f"galera-tls-db-{number}" for number in (1, 2, 3))}
     assert others == database, "it takes the new one up while it runs"
     assert not [
-        one.name for one in renewed.registered.values() if one.operation == "replace" and one.type == SERVICE
+        resource.name
+        for resource in renewed.registered.values()
+        if resource.operation == "replace" and resource.type == SERVICE
     ]
 
 
@@ -55,12 +57,16 @@ def test_a_renewed_authority_has_its_key_and_renews_no_other_certificate(stacks:
     kinds = {what.split(" ")[0].rpartition(":")[2] for what in touched(after)}
     assert "Authority" in kinds
     assert "Service" in kinds, "whoever checks by it learns the new one"
-    renewed = {one.name for one in after.of_type(CERTIFICATE) if one.operation != "same"}
+    renewed = {
+        certificate.name for certificate in after.of_type(CERTIFICATE) if certificate.operation != "same"
+    }
     assert renewed == {"galera-members-certificate"}, "which lives as long"
     assert {f"{SYNCED} galera-{number}-synced" for number in (1, 2, 3)} <= touched(after).keys(), (
         "with it members are seen together"
     )
-    assert all(one.operation == "same" for one in numbered(after, SERVICE, "galera-#")), "and none restarts"
+    assert all(service.operation == "same" for service in numbered(after, SERVICE, "galera-#")), (
+        "and none restarts"
+    )
 
 
 def test_equal_members_are_seen_together_when_etcd_believes_them_again(stacks: Stacks) -> None:
@@ -69,7 +75,7 @@ def test_equal_members_are_seen_together_when_etcd_believes_them_again(stacks: S
     due = stacks.deployed(equal, world=World(certificates_until=SOON))
     after = stacks.deployed(equal, previous=due, world=World())
     assert after[SERVICE, "galera"].operation == "same"
-    laid = {one.urn for one in after.of_type(FILES)}
+    laid = {resource.urn for resource in after.of_type(FILES)}
     checks = numbered(after, SYNCED, "galera-db-#-synced")
-    assert [one.operation for one in checks] == ["update"] * 3
-    assert all(laid <= after.before(one) for one in checks)
+    assert [check.operation for check in checks] == ["update"] * 3
+    assert all(laid <= after.before(check) for check in checks)

@@ -22,19 +22,19 @@ def everything(stacks: Stacks) -> FakeEngine:
 
 def test_what_a_service_may_be_using_is_not_made_of_a_servers_properties(everything: FakeEngine) -> None:
     """The engine deletes, before the server, all that an unknown property of it would replace."""
-    guests = {one.urn for one in everything.of_type(GUEST)}
+    guests = {guest.urn for guest in everything.of_type(GUEST)}
     used = everything.of_type(CONFIG, SECRET, NETWORK)
     assert len(guests) == 3
     assert used
-    for one in used:
-        made_of = frozenset[str]().union(*one.property_dependencies.values())
-        assert not made_of & guests, one.name
+    for resource in used:
+        made_of = frozenset[str]().union(*resource.property_dependencies.values())
+        assert not made_of & guests, resource.name
 
 
 def test_the_contents_know_the_servers_all_the_same(everything: FakeEngine) -> None:
     site = base64.b64decode(everything[CONFIG, "wordpress-site-json"].plain["data"]).decode()
-    for one in everything.of_type(GUEST):
-        assert one.outputs["private_ip"] in site
+    for guest in everything.of_type(GUEST):
+        assert guest.outputs["private_ip"] in site
 
 
 @pytest.mark.parametrize("preview", [False, True])

@@ -24,7 +24,9 @@ def on(stacks: Stacks) -> FakeEngine:
 
 def test_an_agent_beside_each_member(on: FakeEngine) -> None:
     agents, members = (numbered(on, SERVICE, names) for names in ("replication-#", "galera-#"))
-    places = [[one.plain["taskSpec"]["placement"] for one in services] for services in (agents, members)]
+    places = [
+        [service.plain["taskSpec"]["placement"] for service in services] for services in (agents, members)
+    ]
     assert places[0] == places[1]
 
 
@@ -32,7 +34,7 @@ def test_the_sources_password_is_only_in_a_secret(on: FakeEngine) -> None:
     secret = on[SECRET, "replication-config"]
     assert isinstance(secret.inputs["data"], Secret)
     assert json.loads(base64.b64decode(secret.plain["data"]))["source"]["password"] == SOURCE["password"]
-    assert SOURCE["password"] not in repr([one.plain for one in on.registered.values()])
+    assert SOURCE["password"] not in repr([resource.plain for resource in on.registered.values()])
 
 
 def test_another_source_address_restarts_no_member(stacks: Stacks, on: FakeEngine) -> None:

@@ -48,5 +48,7 @@ def test_nothing_is_changed_the_next_time(stacks: Stacks, preview: bool) -> None
 def test_running_servers_get_it_in_place_and_nothing_restarts(stacks: Stacks, preview: bool) -> None:
     before = stacks.first(3)
     after = stacks.deployed(ASKED, previous=before, preview=preview)
-    assert [one.operation for one in after.of_type(GUEST)] == ["update"] * 3
-    assert {after.operations[f"{one.type} {one.name}"] for one in before.of_type(COMMAND)} == {"same"}
+    assert [guest.operation for guest in after.of_type(GUEST)] == ["update"] * 3
+    assert {after.operations[f"{command.type} {command.name}"] for command in before.of_type(COMMAND)} == {
+        "same"
+    }

@@ -17,17 +17,17 @@ def test_nobody_gets_a_group_who_did_not_ask(stacks: Stacks) -> None:
 
 def test_four_servers_in_a_row_share_a_group(stacks: Stacks) -> None:
     engine = stacks.deployed(SPREAD)
-    groups = {one.name: one for one in engine.of_type(GROUP)}
+    groups = {group.name: group for group in engine.of_type(GROUP)}
     assert [*groups] == ["placement-group-tor01-1", "placement-group-tor01-2"]
-    placed = [one.plain["placement_group_id"] for one in engine.of_type(GUEST)]
-    first, second = (one.outputs["group_id"] for one in groups.values())
+    placed = [guest.plain["placement_group_id"] for guest in engine.of_type(GUEST)]
+    first, second = (group.outputs["group_id"] for group in groups.values())
     assert placed == [first, first, first, first, second]
 
 
 def test_a_group_is_taken_away_after_its_servers(stacks: Stacks) -> None:
     engine = stacks.deployed(SPREAD)
-    groups = [one.urn for one in engine.of_type(GROUP)]
-    made_of = [one.property_dependencies["placement_group_id"] for one in engine.of_type(GUEST)]
+    groups = [group.urn for group in engine.of_type(GROUP)]
+    made_of = [guest.property_dependencies["placement_group_id"] for guest in engine.of_type(GUEST)]
     assert made_of == [{groups[0]}] * 4 + [{groups[1]}]
 
 
@@ -48,4 +48,4 @@ def test_one_server_at_a_time_is_ordered_again_into_its_group(stacks: Stacks, pr
     after = stacks.deployed(
         {"servers.overrides.db-2.spread": True}, previous=stacks.first(3), preview=preview
     )
-    assert [one.operation for one in after.of_type(GUEST)] == ["same", "replace", "same"]
+    assert [guest.operation for guest in after.of_type(GUEST)] == ["same", "replace", "same"]

@@ -39,7 +39,11 @@ class TestNames:
 
     def test_only_the_rooms_of_the_program_stand_at_the_top(self, stacks: Stacks) -> None:
         engine = stacks.first(3)
-        top = {f"{one.type} {one.name}" for one in engine.registered.values() if one.parent == _stack(engine)}
+        top = {
+            f"{resource.type} {resource.name}"
+            for resource in engine.registered.values()
+            if resource.parent == _stack(engine)
+        }
         assert top == {
             "pulumi-python:dynamic/galera:DatabaseUser agent-account",
             f"{GUARD} topology",
@@ -66,10 +70,12 @@ class TestNames:
 
     def test_children_are_named_after_whom_they_belong_to(self, stacks: Stacks) -> None:
         engine = stacks.first(3)
-        for one in engine.registered.values():
-            parent = engine.registered.get(one.parent)
+        for resource in engine.registered.values():
+            parent = engine.registered.get(resource.parent)
             if parent is not None and parent.type != "galera-swarm:galera:Cluster":
-                assert one.name == parent.name or one.name.startswith(f"{parent.name}-"), one.urn
+                assert resource.name == parent.name or resource.name.startswith(f"{parent.name}-"), (
+                    resource.urn
+                )
 
     def test_servers_and_members_may_have_the_same_names(self, stacks: Stacks) -> None:
         engine = stacks.deployed({"database.clusterName": "db"})
@@ -77,8 +83,8 @@ class TestNames:
 
     def test_protection_covers_the_servers_that_ask_for_it(self, stacks: Stacks) -> None:
         engine = stacks.deployed({"servers.overrides.db-2.protect": True})
-        assert {one.name for one in engine.of_type(GUEST) if one.protect} == {"db-2"}
-        assert not any(one.protect for one in engine.of_type(SERVICE, NODE, NETWORK))
+        assert {guest.name for guest in engine.of_type(GUEST) if guest.protect} == {"db-2"}
+        assert not any(resource.protect for resource in engine.of_type(SERVICE, NODE, NETWORK))
         revisions = engine["pulumi-python:dynamic/changes:Revisions", "db-2-revisions"]
         assert not revisions.protect
         assert revisions.urn in engine[GUEST, "db-2"].dependencies
@@ -155,7 +161,7 @@ def test_a_search_domain_that_the_engine_refuses_is_given_to_each_service(stacks
     settings = stacks.settings(changes)
     assert host_plan(settings, settings.servers[0]).engine.dns_search == ("corp.example.com",)
     services = stacks.deployed(changes).of_type(SERVICE)
-    assert {one.name for one in services} >= {"galera-1", "etcd-1", "load-balancer-1"}
+    assert {service.name for service in services} >= {"galera-1", "etcd-1", "load-balancer-1"}
     for service in services:
         inside = service.plain["taskSpec"]["containerSpec"]
         assert inside["env"]["LOCALDOMAIN"] == "corp.example.com AD_Prod.Example.COM"

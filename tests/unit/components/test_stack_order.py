@@ -37,10 +37,12 @@ from tests.unit.components.stacks import (
 def test_nothing_outside_is_touched_before_the_guard_has_judged(stacks: Stacks, count: int) -> None:
     engine = stacks.first(count)
     guard = engine[GUARD, "topology"].urn
-    free = {one.urn for one in engine.of_type(GUARD, PASSWORD, AUTHORITY, CERTIFICATE)}
-    outside = [one for one in engine.registered.values() if one.custom and one.urn not in free]
+    free = {resource.urn for resource in engine.of_type(GUARD, PASSWORD, AUTHORITY, CERTIFICATE)}
+    outside = [
+        resource for resource in engine.registered.values() if resource.custom and resource.urn not in free
+    ]
     assert len(engine.of_type(GUEST)) == count
-    assert [one.name for one in outside if guard not in engine.before(one)] == []
+    assert [resource.name for resource in outside if guard not in engine.before(resource)] == []
 
 
 @pytest.mark.parametrize("count", COUNTS)
@@ -61,7 +63,7 @@ def test_no_member_is_touched_before_its_server_takes_the_configuration(stacks: 
     homogeneous = {"database.mode": "homogeneous", "etcd.enabled": True}
     for engine in (stacks.first(3), stacks.deployed(homogeneous)):
         (trial,) = engine.of_type(TRIED)
-        services = [one for one in engine.of_type(SERVICE) if "galera" in one.name]
+        services = [service for service in engine.of_type(SERVICE) if "galera" in service.name]
         assert services
         file = engine[CONFIG, "galera-my-cnf"]
         for later in (file, *services, *numbered(engine, COMMAND, "db-#-settings")):
@@ -72,7 +74,7 @@ def test_the_trial_needs_no_server_but_the_first(stacks: Stacks) -> None:
     engine = stacks.first(3)
     trial = engine[TRIED, "galera-configuration"]
     images = numbered(engine, COMMAND, "db-#-images")
-    assert [one.urn in engine.before(trial) for one in images] == [True, False, False]
+    assert [image.urn in engine.before(trial) for image in images] == [True, False, False]
 
 
 @pytest.mark.parametrize("count", COUNTS)
@@ -109,11 +111,11 @@ def test_whoever_takes_the_writes_is_changed_last(stacks: Stacks, count: int, wr
     engine = stacks.deployed(changes, previous=stacks.first(count), world=World(writer=f"galera-{writer}"))
     last = engine[SERVICE, f"galera-{writer}"]
     services, checks = (
-        [one for one in numbered(engine, type_, names) if f"galera-{writer}" not in one.name]
+        [resource for resource in numbered(engine, type_, names) if f"galera-{writer}" not in resource.name]
         for type_, names in ((SERVICE, "galera-#"), (SYNCED, "galera-#-synced"))
     )
     assert len(services) == len(checks) == count - 1
-    assert {one.urn for one in checks} <= engine.before(last)
+    assert {check.urn for check in checks} <= engine.before(last)
     for lower, upper in pairwise(services):
         assert lower.urn in engine.before(upper)
         assert last.urn not in engine.before(upper)
@@ -127,14 +129,14 @@ def test_nobody_waits_for_a_member_that_is_gone_permanently(stacks: Stacks, writ
     check = engine[SYNCED, f"galera-{absent}-synced"].urn
     services = numbered(engine, SERVICE, "galera-#")
     assert len(services) == 3
-    assert not [one.name for one in services if check in engine.before(one)]
+    assert not [service.name for service in services if check in engine.before(service)]
 
 
 @pytest.mark.parametrize("count", COUNTS)
 def test_the_bootstrap_follows_the_first_member_and_no_other(stacks: Stacks, count: int) -> None:
     engine = stacks.first(count)
     bootstrap = engine[BOOTSTRAP, "galera-birth"]
-    services = [one.urn for one in numbered(engine, SERVICE, "galera-#")]
+    services = [service.urn for service in numbered(engine, SERVICE, "galera-#")]
     assert [urn for urn in services if urn in engine.before(bootstrap)] == services[:1]
     for urn in services[1:]:
         assert bootstrap.urn in engine.before(engine.registered[urn])
@@ -146,7 +148,7 @@ def test_the_bootstrap_looks_only_at_servers_whose_engine_runs(stacks: Stacks, c
     bootstrap = engine[BOOTSTRAP, "galera-birth"]
     prepared = numbered(engine, COMMAND, "db-#-preparation")
     assert len(prepared) == len(bootstrap.plain["ssh_of_members"]) == count
-    assert [one.name for one in prepared if one.urn not in engine.before(bootstrap)] == []
+    assert [resource.name for resource in prepared if resource.urn not in engine.before(bootstrap)] == []
 
 
 @pytest.mark.parametrize("count", COUNTS)
@@ -165,7 +167,7 @@ def test_every_docker_object_is_made_through_the_first_manager(stacks: Stacks) -
     engine = stacks.first(3)
     provider = engine["pulumi:providers:docker", "docker"]
     objects = engine.of_type(SERVICE, CONFIG, SECRET, NETWORK)
-    assert {one.provider for one in objects} == {provider.urn}
+    assert {resource.provider for resource in objects} == {provider.urn}
     assert engine[NODE, "swarm-db-1"].urn in engine.before(provider)
     assert provider.plain["host"] == "ssh://root@10.140.0.10"
 
@@ -187,16 +189,16 @@ def test_servers_are_ordered_prepared_and_joined_beside_each_other(stacks: Stack
     engine = stacks.first(3)
     for names, type_ in (("db-#", GUEST), ("db-#-preparation", COMMAND), ("swarm-db-#", NODE)):
         ones = numbered(engine, type_, names)
-        together = {one.urn for one in ones}
+        together = {resource.urn for resource in ones}
         assert len(together) == 3
-        assert not any(together & engine.before(one) for one in ones)
+        assert not any(together & engine.before(resource) for resource in ones)
 
 
 def test_no_server_waits_for_the_image_of_another(stacks: Stacks) -> None:
     engine = stacks.first(3)
     images = numbered(engine, COMMAND, "db-#-images")
     first = engine.before(engine[SERVICE, "galera-1"])
-    assert [one.urn in first for one in images] == [True, False, False]
+    assert [image.urn in first for image in images] == [True, False, False]
 
 
 def test_engines_without_a_member_are_settled_last_and_one_after_another(stacks: Stacks) -> None:
@@ -210,7 +212,9 @@ def test_engines_without_a_member_are_settled_last_and_one_after_another(stacks:
 def test_a_topology_is_settled_when_everything_with_a_quorum_is(stacks: Stacks) -> None:
     engine = stacks.first(3)
     last = engine.before(engine[SETTLED, "topology-settled"])
-    assert {one.urn for one in engine.of_type(NODE, SERVICE, SYNCED, BOOTSTRAP, DATABASE, USER)} <= last
+    assert {
+        resource.urn for resource in engine.of_type(NODE, SERVICE, SYNCED, BOOTSTRAP, DATABASE, USER)
+    } <= last
 
 
 @pytest.mark.parametrize("changes", [{}, {"database.mode": "homogeneous", "etcd.enabled": True}], ids=str)

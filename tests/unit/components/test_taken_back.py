@@ -37,9 +37,13 @@ def before(stacks: Stacks) -> FakeEngine:
     return stacks.deployed(EVERYTHING)
 
 
-def is_check(one: Registration) -> bool:
+def is_check(resource: Registration) -> bool:
     """Resources of ours that look again when a trigger changes; a check does so before the change."""
-    return one.type.startswith("pulumi-python:") and "triggers" in one.plain and "Leeway" not in one.type
+    return (
+        resource.type.startswith("pulumi-python:")
+        and "triggers" in resource.plain
+        and "Leeway" not in resource.type
+    )
 
 
 def failed(before: FakeEngine, changed: FakeEngine) -> FakeEngine:
@@ -47,8 +51,8 @@ def failed(before: FakeEngine, changed: FakeEngine) -> FakeEngine:
     state = copy.copy(changed)
     state.shown = before.shown
     state.registered = {
-        urn: before.registered[urn] if is_check(one) or one.type == SETTLED else one
-        for urn, one in changed.registered.items()
+        urn: before.registered[urn] if is_check(resource) or resource.type == SETTLED else resource
+        for urn, resource in changed.registered.items()
     }
     return state
 
@@ -59,10 +63,10 @@ def test_every_trigger_that_a_failed_change_pulled_is_pulled_again_by_its_way_ba
     changed = stacks.deployed({**EVERYTHING, **CHANGES}, previous=before)
     back = stacks.deployed(EVERYTHING, previous=failed(before, changed))
     pulled = 0
-    for one in filter(is_check, before.registered.values()):
-        ways = [run.registered[one.urn].plain["triggers"] for run in (before, changed, back)]
+    for resource in filter(is_check, before.registered.values()):
+        ways = [run.registered[resource.urn].plain["triggers"] for run in (before, changed, back)]
         for was, wanted, now in zip(*ways, strict=True):
-            assert (was == wanted) is (was == now), one.name
+            assert (was == wanted) is (was == now), resource.name
             pulled += was != wanted
     assert pulled > len(before.of_type(SERVICE))
 
@@ -76,7 +80,9 @@ def test_a_stack_from_before_revisions_is_given_them_and_nothing_else_changes(
     stacks: Stacks, before: FakeEngine
 ) -> None:
     older = copy.copy(before)
-    older.registered = {urn: one for urn, one in older.registered.items() if one.type != REVISIONS}
+    older.registered = {
+        urn: resource for urn, resource in older.registered.items() if resource.type != REVISIONS
+    }
     after = stacks.deployed(EVERYTHING, previous=older, preview=True)
     assert {what.split(" ")[0]: how for what, how in touched(after).items()} == {REVISIONS: "create"}
 

@@ -26,7 +26,7 @@ def text_of(engine: FakeEngine, name: str) -> str:
 
 def test_nothing_is_declared_while_it_is_off(stacks: Stacks) -> None:
     engine = stacks.first()
-    assert not [one for one in engine.registered.values() if "aerospike" in one.urn.lower()]
+    assert not [resource for resource in engine.registered.values() if "aerospike" in resource.urn.lower()]
     assert "aerospike" not in engine.outputs
 
 
@@ -95,16 +95,16 @@ def test_no_volume_is_worth_records_that_only_a_running_container_has(
 def test_config_and_script_are_secrets_with_the_modes_of_the_document(stacks: Stacks) -> None:
     engine = stacks.deployed(ON)
     modes = {
-        one["fileName"]: one["fileMode"]
+        secret["fileName"]: secret["fileMode"]
         for name in ("aerospike-1", "aerospike-discovery")
-        for one in service(engine, name).plain["taskSpec"]["containerSpec"]["secrets"]
+        for secret in service(engine, name).plain["taskSpec"]["containerSpec"]["secrets"]
     }
     assert modes == {
         "/run/secrets/aerospike.conf": 0o440,
         "/run/secrets/discovery": 0o755,
         "/run/secrets/info_protocol.py": 0o444,
     }
-    assert not [one for one in engine.of_type(CONFIG) if one.name.startswith("aerospike")]
+    assert not [config for config in engine.of_type(CONFIG) if config.name.startswith("aerospike")]
     assert text_of(engine, "aerospike-discovery").startswith("#!/usr/bin/env python3\n")
 
 
@@ -174,7 +174,10 @@ def test_the_file_is_read_back_as_it_was_meant(tmp_path: Path) -> None:
     assert (conf.cluster_name, conf.node_id, conf.service_port) == ("shop", 0xA03, 3000)
     assert (conf.access_address, conf.alternate) == ("shop-3", "10.0.0.3")
     assert (conf.heartbeat_address, conf.seeds) == ("shop-3", [("shop-1", 3002), ("shop-2", 3002)])
-    assert [(one.name, one.replication_factor) for one in conf.namespaces] == [("cache", 2), ("orders", 3)]
+    assert [(namespace.name, namespace.replication_factor) for namespace in conf.namespaces] == [
+        ("cache", 2),
+        ("orders", 3),
+    ]
 
 
 @pytest.mark.parametrize(

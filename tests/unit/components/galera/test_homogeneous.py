@@ -33,10 +33,10 @@ class TestOneService:
 
     def test_one_service_with_a_seat_and_a_check_for_each_member(self, stacks: Stacks) -> None:
         engine = stacks.deployed(EQUAL)
-        names = [one.name for one in engine.of_type(SERVICE) if one.name.startswith("galera")]
+        names = [service.name for service in engine.of_type(SERVICE) if service.name.startswith("galera")]
         assert names == ["galera"]
-        assert [one.name for one in engine.of_type(SEAT)] == [f"galera-db-{n}-seat" for n in (1, 2, 3)]
-        checks = [one.name for one in engine.of_type(SYNCED) if one.name.endswith("-synced")]
+        assert [seat.name for seat in engine.of_type(SEAT)] == [f"galera-db-{n}-seat" for n in (1, 2, 3)]
+        checks = [resource.name for resource in engine.of_type(SYNCED) if resource.name.endswith("-synced")]
         assert checks == [f"galera-db-{number}-synced" for number in (1, 2, 3)]
 
     def test_members_are_named_by_the_swarm(self, stacks: Stacks) -> None:
@@ -83,20 +83,22 @@ class TestOneService:
         grown = stacks.deployed({**EQUAL, "database.members": 3}, previous=before)
         what = touched(grown)
         assert what[f"{SERVICE} galera"] == "update"
-        assert {one.urn for one in grown.of_type(ETCD)} <= grown.before(grown[SERVICE, "galera"])
+        assert {resource.urn for resource in grown.of_type(ETCD)} <= grown.before(grown[SERVICE, "galera"])
         assert {name: how for name, how in what.items() if SEAT in name} == {
             f"{SEAT} galera-db-{number}-seat": "create" for number in (2, 3)
         }
         assert f"{BOOTSTRAP} galera-birth" not in what
-        then, now = (one[SERVICE, "galera"].plain["taskSpec"]["containerSpec"] for one in (before, grown))
+        then, now = (
+            engine[SERVICE, "galera"].plain["taskSpec"]["containerSpec"] for engine in (before, grown)
+        )
         assert then["mounts"] == now["mounts"]
 
     def test_ephemeral_members_have_no_volume(self, stacks: Stacks) -> None:
         engine = stacks.deployed({**EQUAL, "database.storage": "ephemeral"})
         mounts = engine[SERVICE, "galera"].plain["taskSpec"]["containerSpec"]["mounts"]
-        assert [one["source"] for one in mounts] == ["galera-tls"], "no data"
+        assert [mount["source"] for mount in mounts] == ["galera-tls"], "no data"
         members = engine[BOOTSTRAP, "galera-birth"].plain["ssh_of_members"]
-        assert [(one["volume"], one["service"]) for one in members] == [("", "galera")] * 3
+        assert [(member["volume"], member["service"]) for member in members] == [("", "galera")] * 3
 
 
 class TestOrder:
@@ -105,12 +107,12 @@ class TestOrder:
     def test_etcd_is_there_before_the_members(self, stacks: Stacks) -> None:
         engine = stacks.deployed(EQUAL)
         before = engine.before(engine[SERVICE, "galera"])
-        assert {one.urn for one in engine.of_type(ETCD)} <= before
+        assert {resource.urn for resource in engine.of_type(ETCD)} <= before
 
     def test_etcd_may_be_on_a_server_that_carries_no_member(self, stacks: Stacks) -> None:
         """Its engine's settings come after the members, which come after etcd."""
         engine = stacks.deployed({**EQUAL, "database.members": 2})
-        assert {one.urn for one in engine.of_type(ETCD)} <= engine.before(engine[SERVICE, "galera"])
+        assert {resource.urn for resource in engine.of_type(ETCD)} <= engine.before(engine[SERVICE, "galera"])
         rest = engine.before(engine[COMMAND, "db-3-settings"])
         assert engine[SYNCED, "galera-db-2-synced"].urn in rest
 
@@ -126,7 +128,7 @@ class TestOrder:
     def test_the_bootstrap_follows_the_first_seat_alone(self, stacks: Stacks) -> None:
         engine = stacks.deployed(EQUAL)
         before = engine.before(engine[BOOTSTRAP, "galera-birth"])
-        assert [one.name for one in engine.of_type(SEAT) if one.urn in before] == ["galera-db-1-seat"]
+        assert [seat.name for seat in engine.of_type(SEAT) if seat.urn in before] == ["galera-db-1-seat"]
 
     def test_engines_change_one_after_another_each_seen_steady(self, stacks: Stacks) -> None:
         engine = stacks.deployed(EQUAL)
@@ -142,7 +144,7 @@ class TestOrder:
         assert what[f"{SERVICE} galera"] == "update"
         for number in (1, 2, 3):
             assert what[f"{SYNCED} galera-db-{number}-synced"] == "update"
-        assert not [one for one in what if SEAT in one]
+        assert not [name for name in what if SEAT in name]
 
     def test_a_change_of_the_service_is_given_the_number_of_tasks_there_are(self, stacks: Stacks) -> None:
         """Seats change it past the engine, which remembers the number of the first start."""

@@ -77,5 +77,5 @@ def test_a_text_that_would_not_arrive_whole_is_refused(text: str) -> None:
 
 
 def test_the_order_of_the_scripts_makes_no_difference() -> None:
-    one = bundle({"a": "1\n", "start": "2\n"}, into="/x", start="start")
-    assert one == bundle({"start": "2\n", "a": "1\n"}, into="/x", start="start")
+    first = bundle({"a": "1\n", "start": "2\n"}, into="/x", start="start")
+    assert first == bundle({"start": "2\n", "a": "1\n"}, into="/x", start="start")

@@ -39,7 +39,7 @@ def test_each_member_finds_the_file_on_its_server(stacks: Stacks, mode: dict[str
     for service in ["galera"] if mode else ["galera-1", "galera-2", "galera-3"]:
         found = container(engine, service)
         assert found["env"]["GALERA_TLS_CLIENTS"] == "optional"
-        mounts = {one["target"]: one["source"] for one in found["mounts"]}
+        mounts = {mount["target"]: mount["source"] for mount in found["mounts"]}
         assert mounts["/etc/galera-swarm/tls"] == "galera-tls"
     authority = engine.outputs["database"]["authority"]
     assert authority
@@ -72,7 +72,9 @@ def test_members_have_an_authority_of_their_own(stacks: Stacks) -> None:
     """Galera lets in whoever has a certificate of it, so no client may have one."""
     engine = stacks.deployed({**TLS, "database.tls.members": "required", "etcd.enabled": True})
     issued = {
-        urn: one.plain["authority_id"] for urn, one in engine.registered.items() if one.type == CERTIFICATE
+        urn: resource.plain["authority_id"]
+        for urn, resource in engine.registered.items()
+        if resource.type == CERTIFICATE
     }
     mine = issued.pop(next(urn for urn in issued if urn.endswith("galera-members-certificate")))
     assert mine not in issued.values()
@@ -95,14 +97,16 @@ def test_the_key_to_etcd_lies_with_the_others(stacks: Stacks) -> None:
     engine = stacks.deployed({**TLS, **HOMOGENEOUS})
     (files, *_) = engine.of_type(FILES)
     assert {"etcd.pem", "etcd-authority.pem"} < set(files.plain["files"])
-    assert not [one.name for one in engine.of_type(SECRET) if "etcd" in one.name and "galera" in one.name]
+    assert not [
+        secret.name for secret in engine.of_type(SECRET) if "etcd" in secret.name and "galera" in secret.name
+    ]
 
 
 def test_it_names_whatever_a_client_may_ask_for(stacks: Stacks) -> None:
     changes = {**TLS, "consul.enabled": True, "loadBalancer.enabled": True}
     engine = stacks.deployed(changes)
     given = engine[CERTIFICATE, "galera-certificate"].plain
-    addresses = {one["host"] for one in engine.outputs["database"]["endpoints"]}
+    addresses = {endpoint["host"] for endpoint in engine.outputs["database"]["endpoints"]}
     assert addresses < set(given["addresses"])
     wanted = {"db-1", "galera-1", "galera-members", "load-balancer", "db.service.consul", "localhost"}
     assert wanted <= set(given["dns_names"])
@@ -129,10 +133,14 @@ def test_clients_without_tls_are_refused_without_a_restart_and_after_the_site_ha
     assert not [name for name in done if name.startswith(f"{SERVICE} galera-")]
     (demand, *others) = after.of_type(DEMAND)
     assert len(others) == 2
-    site = {urn for urn, one in after.registered.items() if one.type == SERVICE and "wordpress" in one.name}
+    site = {
+        urn
+        for urn, resource in after.registered.items()
+        if resource.type == SERVICE and "wordpress" in resource.name
+    }
     assert site
     assert site < after.before(demand)
-    files = {urn for urn, one in after.registered.items() if one.type == FILES}
+    files = {urn for urn, resource in after.registered.items() if resource.type == FILES}
     assert all(files <= after.before(after.registered[urn]) for urn in site)
     found = container(after, "wordpress")
     assert found["env"]["PHP_INI_SCAN_DIR"].endswith("::/opt/galera-swarm/php")
@@ -145,7 +153,11 @@ def test_of_monitoring_only_who_asks_the_members_comes_first(stacks: Stacks) -> 
     """A Grafana that does not start may hold up neither that nor the record of what was reached."""
     on = {"monitoring": {"enabled": True, "grafana": {"enabled": True}}, "database.tls.clients": "required"}
     engine = stacks.deployed(on)
-    monitoring = {one.urn: one.name for one in engine.of_type(SERVICE) if one.name.startswith("monitoring")}
+    monitoring = {
+        service.urn: service.name
+        for service in engine.of_type(SERVICE)
+        if service.name.startswith("monitoring")
+    }
     assert len(monitoring) > 4
     for waiting in (*engine.of_type(DEMAND), *engine.of_type(SETTLED)):
         assert {monitoring[urn] for urn in engine.before(waiting) & set(monitoring)} == {"monitoring-members"}
@@ -168,12 +180,12 @@ def test_the_stacks_own_clients_verify_where_no_next_step_can_shut_them_out(
     chosen = {f"database.tls.{key}": value for key, value in tls.items()}
     engine = stacks.deployed({**SITE, "backup.enabled": True, "monitoring.enabled": True, **chosen})
     authority = engine.outputs["database"]["authority"] if verified else ""
-    assert {one.plain["files"][VERIFIED_BY] for one in engine.of_type(FILES)} == {authority}
+    assert {resource.plain["files"][VERIFIED_BY] for resource in engine.of_type(FILES)} == {authority}
     checks = engine.of_type("pulumi-python:dynamic/load-balancer:ServingBalancer")
-    assert {one.plain.get("authority") or "" for one in checks} == {authority}
-    of_agent = {one["fileName"] for one in container(engine, "backup-1")["secrets"]}
+    assert {check.plain.get("authority") or "" for check in checks} == {authority}
+    of_agent = {secret["fileName"] for secret in container(engine, "backup-1")["secrets"]}
     assert ("/run/secrets/backup_authority" in of_agent) is verified
     assert ("ssl-ca" in text(engine, SECRET, "monitoring-members-access")) is verified
     assert json.loads(text(engine, CONFIG, "wordpress-site-json")).get("verifiesDatabase") is site
-    mounted = [one["fileName"] for one in container(engine, "wordpress")["configs"]]
+    mounted = [config["fileName"] for config in container(engine, "wordpress")["configs"]]
     assert any(name.startswith(f"{PHP_SETTINGS}/") for name in mounted) is bool(site)

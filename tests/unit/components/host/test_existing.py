@@ -25,7 +25,7 @@ CLIENTS, SWARM = {3307, 8500}, {2377}
 
 def test_name_clock_and_sshd_are_no_part_of_it() -> None:
     plan = HostPlan(disk=DiskPlan(filesystem="none"))
-    ordered, existing = (preparation_script(one, FACTS) for one in (plan, replace(plan, existing=EXISTING)))
+    ordered, existing = (preparation_script(plan, FACTS) for plan in (plan, replace(plan, existing=EXISTING)))
     for words in ("set-hostname", "/etc/hosts", "chrony", "sshd_config"):
         assert words in ordered
         assert words not in existing

@@ -19,14 +19,14 @@ def on(stacks: Stacks) -> FakeEngine:
 
 def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
     engine = stacks.first(3)
-    assert not any("balancer" in one.name.lower() for one in engine.registered.values())
+    assert not any("balancer" in resource.name.lower() for resource in engine.registered.values())
     assert not any("oadBalancer" in key for key in engine.outputs)
 
 
 def test_one_is_pinned_to_each_server_behind_all_members(on: FakeEngine) -> None:
     services = numbered(on, SERVICE, "load-balancer-#")
     assert len(services) == 3
-    checks = {one.urn for one in on.of_type(SYNCED)}
+    checks = {resource.urn for resource in on.of_type(SYNCED)}
     for number, service in enumerate(services, 1):
         placement = service.plain["taskSpec"]["placement"]["constraints"]
         assert placement == [f"node.labels.galera-swarm.server==db-{number}"]
@@ -155,10 +155,10 @@ def test_new_ones_start_together_and_their_next_change_rolls(stacks: Stacks) -> 
     new = again(stacks, stacks.first(), ON)
     changed = again(stacks, new, {"loadBalancer": {"enabled": True, "maxConnections": 99}})
     for engine, expected in ((new, [0, 0, 0]), (changed, [0, 1, 2])):
-        checks = {one.urn for one in engine.of_type(READINESS_CHECK)}
+        checks = {resource.urn for resource in engine.of_type(READINESS_CHECK)}
         services = numbered(engine, SERVICE, "load-balancer-#")
-        assert [len(checks & engine.before(one)) for one in services] == expected
-        assert all(engine[SYNCED, "galera-3-synced"].urn in engine.before(one) for one in services)
+        assert [len(checks & engine.before(service)) for service in services] == expected
+        assert all(engine[SYNCED, "galera-3-synced"].urn in engine.before(service) for service in services)
 
 
 @pytest.mark.parametrize("name", ["galera-1", "load-balancer-1"])

@@ -44,9 +44,9 @@ def test_it_joins_the_certificate_and_restarts_no_member(stacks: Stacks) -> None
     after = stacks.deployed({"loadBalancer": {"enabled": True, "virtualIp": ADDRESS}}, previous=before)
     assert not before.of_type(VIRTUAL_IP)
     assert ADDRESS in after[CERTIFICATE, "galera-certificate"].plain["addresses"]
-    assert {one.operation for one in numbered(after, SERVICE, "galera-#")} == {"same"}
+    assert {service.operation for service in numbered(after, SERVICE, "galera-#")} == {"same"}
     (address,) = after.of_type(VIRTUAL_IP)
-    assert {one.urn for one in numbered(after, SERVICE, "load-balancer-#")} <= after.before(address)
+    assert {service.urn for service in numbered(after, SERVICE, "load-balancer-#")} <= after.before(address)
 
 
 @pytest.mark.parametrize("count", [1, 3, 50])
@@ -54,10 +54,10 @@ def test_every_server_has_its_own_priority_and_names_all_others(count: int) -> N
     ips = [f"10.0.1.{number}" for number in range(1, count + 1)]
     plan = VirtualIpPlan(address=ADDRESS, private_ips=ips, health_port=8404)
     words = [keepalived_config(plan, own).split() for own in ips]
-    priorities = {int(one[one.index("priority") + 1]) for one in words}
+    priorities = {int(arguments[arguments.index("priority") + 1]) for arguments in words}
     assert len(priorities) == count
     assert priorities <= {*range(1, 255)}
-    assert all([one.count(ip) for ip in ips] == [count > 1] * count for one in words)
+    assert all([arguments.count(ip) for ip in ips] == [count > 1] * count for arguments in words)
 
 
 @pytest.mark.parametrize(
