@@ -159,7 +159,10 @@ class _Builder:
                     )
 
     def additions(self, package: Package, *, dedicated: bool) -> None:
-        """Items added later. They come last, because existing sandboxes' orders refer to the earlier ids."""
+        """Add the items that were introduced later.
+
+        They come last, because existing sandboxes' orders refer to the earlier ids.
+        """
         for key_name, description, category in (
             ("MONITORING_HOST_PING", "Host Ping", "monitoring"),
             ("AUTOMATED_NOTIFICATION", "Automated Notification", "response"),

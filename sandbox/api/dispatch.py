@@ -108,7 +108,7 @@ def dispatch(cloud: Cloud, call: Call) -> Answer:
 
 
 def _relation(call: Call) -> _Method:
-    """`getObject`, or the getter of a relation."""
+    """Return `getObject`, or the getter of a relation."""
     find = _FINDERS.get(call.service)
     if find is None and all(service != call.service for service, _ in _METHODS):
         refuse_unimplemented(f"the service {_PREFIX}{call.service}")

@@ -54,7 +54,10 @@ def ssh(options: Namespace) -> int:
 
 
 def _key_of(docker: Docker, layout: Layout, server: Server) -> Path | None:
-    """The stack's key that the server accepts. Only this is offered: sshd hangs up after six wrong keys."""
+    """Return the stack's key that the server accepts.
+
+    Only this is offered: sshd hangs up after six wrong keys.
+    """
     keys = sorted(layout.checkout.glob(".secrets/*/ssh_*"))
     if not keys:
         return None
@@ -67,7 +70,10 @@ def _key_of(docker: Docker, layout: Layout, server: Server) -> Path | None:
 
 
 def public_part(key: Path) -> str | None:
-    """A private key's public part in base64, as in `authorized_keys`; None if the file is not a key."""
+    """Return a private key's public part in base64, as in `authorized_keys`.
+
+    The result is None if the file is not a key.
+    """
     try:
         private = load_ssh_private_key(key.read_bytes(), password=None)
     except (ValueError, TypeError, OSError):
@@ -76,7 +82,7 @@ def public_part(key: Path) -> str | None:
 
 
 def ssh_command(layout: Layout, server: Server, key: Path, words: list[str]) -> list[str]:
-    """The command line of the SSH client, which accepts only the host key that the server really has."""
+    """Return the SSH command line, which accepts only the host key that the server really has."""
     return [
         "ssh",
         "-F",
@@ -101,7 +107,7 @@ def ssh_command(layout: Layout, server: Server, key: Path, words: list[str]) -> 
 def console_command(
     docker: Docker, layout: Layout, server: Server, words: list[str], *, terminal: bool
 ) -> list[str]:
-    """The command line that enters the server's container."""
+    """Return the command line that enters the server's container."""
     flags = ["--interactive", *(["--tty"] if terminal else [])]
     inside = ["bash", "-lc", " ".join(words)] if words else ["bash", "-l"]
     return [docker.program, "exec", *flags, layout.container(server.guest_id), *inside]

@@ -19,12 +19,15 @@ class Server:
 
     @property
     def hostname(self) -> str:
-        """The name without the domain."""
+        """Return the name without the domain."""
         return self.fqdn.partition(".")[0]
 
     @property
     def address(self) -> str:
-        """Where its sshd answers. Raises HostError when the server is powered off and so has no address."""
+        """Return where its sshd answers.
+
+        Raises HostError when the server is powered off and so has no address.
+        """
         found = self.public_ip or self.private_ip
         if not found:
             message = f"The server {self.fqdn} has no address; it is powered off."
@@ -33,7 +36,7 @@ class Server:
 
 
 def servers(docker: Docker, layout: Layout) -> list[Server]:
-    """All servers, from the API or, if that is not running, from Docker."""
+    """Return all servers, from the API or, if that is not running, from Docker."""
     try:
         return [
             Server(each["id"], f"{each['hostname']}.{each['domain']}", each["publicIp"], each["privateIp"])
@@ -53,7 +56,7 @@ def servers(docker: Docker, layout: Layout) -> list[Server]:
 
 
 def find(docker: Docker, layout: Layout, name: str) -> Server:
-    """The server with this id, host name or full name. Raises HostError with the known names."""
+    """Return the server with this id, host name or full name. Raises HostError with the known names."""
     known = servers(docker, layout)
     found = [each for each in known if name in (str(each.guest_id), each.fqdn, each.hostname)]
     if len(found) == 1:

@@ -113,7 +113,7 @@ def node(options: Namespace) -> int:
 
 
 def _freeze_together(docker: Docker, layout: Layout, guest_ids: list[int]) -> None:
-    """Before a power cut: no process may see its disk fail, or another server go first."""
+    """Freeze the servers before a power cut: no process may see its disk fail, or another server go first."""
     power = Power(layout, docker, Disks(layout.disks))
     states = {guest_id: power.container_state(guest_id) for guest_id in guest_ids}
     if off := [guest_id for guest_id, state in states.items() if state not in ("running", "paused")]:
@@ -125,7 +125,7 @@ def _freeze_together(docker: Docker, layout: Layout, guest_ids: list[int]) -> No
 
 
 def _crash(docker: Docker, layout: Layout, guest_id: int) -> None:
-    """A power cut of a frozen server. Unlike after the API's powerOff, `up` brings the server back."""
+    """Cut the power of a frozen server. Unlike after the API's powerOff, `up` brings the server back."""
     disk = None
     try:
         disk = drop_unsynced_writes(docker, layout, guest_id)

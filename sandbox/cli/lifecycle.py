@@ -129,7 +129,7 @@ def _down_others(docker: Docker, layout: Layout, progress: Progress) -> int:
 
 
 def sandboxes(docker: Docker) -> dict[str, Path | None]:
-    """The id of each sandbox with Docker objects on this machine, and its checkout if known."""
+    """Return the id of each sandbox with Docker objects on this machine, and its checkout if known."""
     found: dict[str, Path | None] = {}
     shown = f'--format={{{{.Label "{SANDBOX_LABEL}"}}}}\t{{{{.Label "{CHECKOUT_LABEL}"}}}}'
     for listing in (("ps", "--all"), ("volume", "ls"), ("network", "ls")):

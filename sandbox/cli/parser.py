@@ -9,7 +9,7 @@ from sandbox.cli import access, faults, lifecycle, machine, plain, serving, stat
 
 
 def parse(arguments: list[str] | None) -> argparse.Namespace:
-    """The options. Exits for an unknown word, and for an empty value that would mean the default."""
+    """Return the options. Exits for an unknown word, and for an empty value that would mean the default."""
     parser = build_parser()
     words = sys.argv[1:] if arguments is None else arguments
     options, unknown = parser.parse_known_args(words)
@@ -26,7 +26,7 @@ def parse(arguments: list[str] | None) -> argparse.Namespace:
 
 
 def build_parser() -> argparse.ArgumentParser:
-    """The parser of `python -m sandbox`; the chosen command's function is in `run`."""
+    """Return the parser of `python -m sandbox`; the chosen command's function is in `run`."""
     parser = argparse.ArgumentParser(
         prog="galera-swarm sandbox",
         description="An emulation of SoftLayer's API, whose servers are containers on this machine.",

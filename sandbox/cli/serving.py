@@ -58,7 +58,7 @@ def serve_command(options: Namespace) -> int:
 
 
 def revision() -> str:
-    """A short hash of the sandbox's code, to detect an API process that runs older code."""
+    """Return a short hash of the sandbox's code, to detect an API process that runs older code."""
     package = Path(__file__).resolve().parents[1]
     digest = hashlib.sha256(content_hash(SOURCES / "node").encode())
     if package.parent == (checkout_layout().checkout / ".tools" / "galera-swarm").resolve():
@@ -70,7 +70,7 @@ def revision() -> str:
 
 
 def command(provision_seconds: float) -> list[str]:
-    """The command line of the API's process. Equal command lines mean equal code and settings."""
+    """Return the command line of the API's process. Equal command lines mean equal code and settings."""
     return [
         sys.executable,
         "-m",
@@ -82,7 +82,7 @@ def command(provision_seconds: float) -> list[str]:
 
 
 def running(layout: Layout) -> int | None:
-    """The pid of this checkout's API, if it runs. Command line and directory rule out a reused pid."""
+    """Return the pid of this checkout's API, if it runs. Command line and directory rule out a reused pid."""
     if not layout.api_pid.exists():
         return None
     pid = int(layout.api_pid.read_text())
@@ -90,7 +90,7 @@ def running(layout: Layout) -> int | None:
 
 
 def elsewhere(layout: Layout) -> dict[int, Path]:
-    """The APIs that other checkouts have left running on this network: process id and checkout."""
+    """Return the APIs that other checkouts have left running on this network: process id and checkout."""
     ours, found = layout.checkout.resolve(), {}
     for process in Path("/proc").glob("[0-9]*"):
         checkout = _checkout_served_by(int(process.name))

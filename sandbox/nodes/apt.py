@@ -56,16 +56,19 @@ class AptConfig:
 
     @property
     def hosts(self) -> str:
-        """The mirrors' host names, for messages."""
+        """Return the mirrors' host names, for messages."""
         return ", ".join(dict.fromkeys(str(urlsplit(source.uri).hostname) for source in self.sources))
 
     @property
     def lines(self) -> str:
-        """A sources.list."""
+        """Return a sources.list."""
         return self.lines_signed_by(None)
 
     def lines_signed_by(self, keys: Path | None) -> str:
-        """A sources.list that names the keyring. Snapshots expire, so their Valid-Until is not checked."""
+        """Return a sources.list that names the keyring.
+
+        Snapshots expire, so their Valid-Until is not checked.
+        """
         lines = []
         for each in self.sources:
             options = ["check-valid-until=no"] if _SNAPSHOT.search(each.uri) else []
@@ -76,7 +79,7 @@ class AptConfig:
 
     @property
     def files(self) -> dict[str, bytes]:
-        """What goes into an image, by its path below /etc/apt."""
+        """Return what goes into an image, by its path below /etc/apt."""
         settings, found = list(self.settings), {"sources.list": self.lines.encode()}
         if self.certificates:
             settings.append(f'Acquire::https::CaInfo "{CERTIFICATES}";')
@@ -86,7 +89,7 @@ class AptConfig:
 
 
 def config_for(release: Release) -> AptConfig:
-    """The apt configuration for a release. Raises HostError if apt cannot read its own files."""
+    """Return the apt configuration for a release. Raises HostError if apt cannot read its own files."""
     sources = debian_sources(_targets() or _targets("--no-release-info"), release)
     options, certificates = _options(), b""
     if any(source.uri.startswith("https:") for source in sources):
@@ -101,7 +104,7 @@ def config_for(release: Release) -> AptConfig:
 
 
 def debian_sources(known: Collection[Source], release: Release) -> tuple[Source, ...]:
-    """The suites of a release at the known mirrors, or else at Debian's own address.
+    """Return the suites of a release at the known mirrors, or else at Debian's own address.
 
     Third-party archives use Debian's suite names too. Without a label, an archive counts as Debian's if it
     also has an `-updates` suite.
@@ -131,7 +134,10 @@ def debian_sources(known: Collection[Source], release: Release) -> tuple[Source,
 
 
 def settings_on_server(release: Release) -> str:
-    """apt's proxy settings for a server. A proxy on this machine's loopback is reached by the gateway."""
+    """Return apt's proxy settings for a server.
+
+    A proxy on this machine's loopback is reached by the gateway.
+    """
     if not any("proxy" in name.lower() for name in (*_options(), *os.environ)):
         return ""
     lines = []
@@ -144,13 +150,13 @@ def settings_on_server(release: Release) -> str:
 
 
 def _options() -> dict[str, str]:
-    """apt's effective `Acquire` settings."""
+    """Return apt's effective `Acquire` settings."""
     output = _run("apt-config", "dump", "--no-empty", "--format", "%f\t%v%n", "Acquire")
     return dict(line.split("\t", 1) for line in output.splitlines() if "\t" in line)
 
 
 def _proxies(sources: Collection[Source], options: Mapping[str, str]) -> dict[str, str]:
-    """The proxy for each protocol of the sources, found as apt finds it."""
+    """Return the proxy for each protocol of the sources, found as apt finds it."""
     found = {}
     for source in sources:
         scheme = urlsplit(source.uri).scheme
@@ -168,7 +174,7 @@ def _proxies(sources: Collection[Source], options: Mapping[str, str]) -> dict[st
 
 
 def _targets(*options: str) -> list[Source]:
-    """The sources whose lists apt has; with `--no-release-info` all of them, but without labels."""
+    """Return the sources whose lists apt has; with `--no-release-info` all of them, but without labels."""
     words = (
         "apt-get",
         "indextargets",
@@ -189,7 +195,7 @@ def _targets(*options: str) -> list[Source]:
 
 
 def _logins() -> tuple[str, ...]:
-    """The URL prefixes, without the scheme, for which apt has a password (apt_auth.conf(5))."""
+    """Return the URL prefixes, without the scheme, for which apt has a password (apt_auth.conf(5))."""
     output = _run("apt-config", "shell", "FILE", "Dir::Etc::netrc/f", "PARTS", "Dir::Etc::netrcparts/d")
     places = [Path(word.partition("=")[2]) for word in shlex.split(output)]
     files = [each for place in places for each in (place.glob("*.conf") if place.is_dir() else [place])]
@@ -199,7 +205,7 @@ def _logins() -> tuple[str, ...]:
 
 
 def _first_mirror(uri: str) -> str:
-    """The first address of a list of mirrors, which cloud images of Debian have in a file."""
+    """Return the first address of a list of mirrors, which cloud images of Debian have in a file."""
     if not uri.startswith("mirror+file:"):
         return uri
     path = Path("/" + uri.removeprefix("mirror+file:").strip("/"))
@@ -208,7 +214,7 @@ def _first_mirror(uri: str) -> str:
 
 
 def _run(*command: str) -> str:
-    """The output of an apt program; empty if it is not installed. Raises HostError if it fails."""
+    """Return the output of an apt program; empty if it is not installed. Raises HostError if it fails."""
     try:
         done = subprocess.run(command, capture_output=True, check=False, timeout=60)
     except FileNotFoundError:

@@ -30,7 +30,7 @@ class AttachedDisk:
 
     @property
     def line(self) -> str:
-        """The disk's line in the server's /etc/sandbox/disks."""
+        """Return the disk's line in the server's /etc/sandbox/disks."""
         return f"{self.name} {self.major} {self.minor}"
 
 
@@ -43,15 +43,15 @@ class Disks:
     losetup: str = "losetup"
 
     def file(self, guest_id: int, name: str) -> Path:
-        """The disk's backing file."""
+        """Return the disk's backing file."""
         return self.directory / f"{guest_id}-{name}.img"
 
     def files(self, guest_id: int) -> list[Path]:
-        """The files of a server's disks, in the order of the device names."""
+        """Return the files of a server's disks, in the order of the device names."""
         return sorted(self.directory.glob(f"{guest_id}-xvd?.img"))
 
     def captured(self, image_id: int, name: str) -> Path:
-        """The backing file of an image's disk."""
+        """Return the backing file of an image's disk."""
         return self.directory / f"image-{image_id}-{name}.img"
 
     def capture(self, guest_id: int, name: str, image_id: int) -> None:
@@ -82,7 +82,7 @@ class Disks:
         fresh.rename(path)
 
     def is_other(self, guest_id: int, name: str, size_gb: int) -> bool:
-        """Whether there is a disk of this name, and it has another size."""
+        """Return whether there is a disk of this name, and it has another size."""
         path = self.file(guest_id, name)
         return path.exists() and path.stat().st_size != size_gb * 1024**3
 
@@ -121,7 +121,7 @@ class Disks:
             self._losetup("--detach", str(device))
 
     def loop_of(self, path: Path) -> Path | None:
-        """The loop device that the file is attached to.
+        """Return the loop device that the file is attached to.
 
         Known by device and inode, never by path: the same path may mean another file in another container.
         """
@@ -146,7 +146,7 @@ class Disks:
             time.sleep(0.05)
 
     def _loops_of_deleted_files(self) -> list[Path]:
-        """The loop devices whose backing file was in the directory."""
+        """Return the loop devices whose backing file was in the directory."""
         done = self._losetup("--list", "--noheadings", "--raw", "--output", "NAME,BACK-FILE")
         pairs = [line.split(maxsplit=1) for line in done.stdout.splitlines()]
         return [Path(pair[0]) for pair in pairs if pair[1:] and Path(pair[1]).parent == self.directory]

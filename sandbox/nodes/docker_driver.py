@@ -83,7 +83,7 @@ class DockerDriver:
         self._power.change(guest_id, action)
 
     def power_state(self, guest_id: int) -> PowerState:
-        """The power state, at most half a second old; a server that is not there is halted."""
+        """Return the power state, at most half a second old; a server that is not there is halted."""
         return self._power.listed(guest_id)
 
     def recover(self) -> list[int]:

@@ -44,7 +44,7 @@ class GuestProfile:
 
 
 def machine_arguments(profile: GuestProfile) -> list[str]:
-    """The options that let a container act as a machine: a set of capabilities, or `--privileged`."""
+    """Return the options that let a container act as a machine: a set of capabilities, or `--privileged`."""
     if profile.privileged:
         rights = ["--privileged"]
     else:
@@ -80,7 +80,10 @@ def limit_arguments(spec: NodeSpec, profile: GuestProfile) -> list[str]:
 def create_command(
     spec: NodeSpec, *, layout: Layout, profile: GuestProfile, image: str, modules: bool
 ) -> list[str]:
-    """The `docker create` arguments for a server on the private network. `modules`: mount /lib/modules."""
+    """Return the `docker create` arguments for a server on the private network.
+
+    `modules`: mount /lib/modules.
+    """
     return [
         "create",
         f"--name={layout.container(spec.guest_id)}",
@@ -102,7 +105,7 @@ def create_command(
 
 
 def first_boot_files(spec: NodeSpec, resolv_conf: str) -> dict[str, tuple[int, str]]:
-    """Mode and content of each file that is copied in once, by its path without the leading slash."""
+    """Return mode and content of each file that is copied in once, by its path without the leading slash."""
     own = f"{spec.private_ip} {spec.hostname}.{spec.domain} {spec.hostname}"
     return {
         "etc/sandbox/hosts": (
@@ -125,18 +128,20 @@ def first_boot_files(spec: NodeSpec, resolv_conf: str) -> dict[str, tuple[int, s
 
 
 def disk_files(disks: Iterable[AttachedDisk]) -> dict[str, tuple[int, str]]:
-    """The list of devices for the init to create, which is copied in before every start."""
+    """Return the list of devices for the init to create, which is copied in before every start."""
     return {"etc/sandbox/disks": (0o644, "".join(f"{disk.line}\n" for disk in sorted(disks)))}
 
 
 def port_file(*, public: bool, up: bool) -> dict[str, tuple[int, str]]:
-    """A port's flag file: if it is not empty, the init leaves the interface down."""
+    """Return a port's flag file: if it is not empty, the init leaves the interface down."""
     name = PUBLIC_INTERFACE if public else PRIVATE_INTERFACE
     return {f"etc/sandbox/off-{name}": (0o644, "" if up else "yes\n")}
 
 
 def archive(files: Mapping[str, tuple[int, str]]) -> bytes:
-    """The files as a tar stream for `docker cp - <container>:/`, owned by root, in private directories."""
+    """Return the files as a tar stream for `docker cp - <container>:/`, owned by root, in private
+    directories.
+    """
     output = io.BytesIO()
     now = int(time.time())
     with tarfile.open(fileobj=output, mode="w") as tar:
@@ -160,12 +165,12 @@ def hand_over(docker: Docker, layout: Layout, guest_id: int, files: Mapping[str,
 
 
 def device_names(disks_gb: Sequence[int]) -> dict[str, int]:
-    """Size in GB of each disk beyond the system's, by its name below /dev."""
+    """Return the size in GB of each disk beyond the system's, by its name below /dev."""
     return dict(zip(SECOND_DISKS, disks_gb[1:], strict=False))
 
 
 def resolver(host_resolv_conf: str) -> str:
-    """The servers' resolv.conf: the machine's name servers, or Docker's if those are only local."""
+    """Return the servers' resolv.conf: the machine's name servers, or Docker's if those are only local."""
     lines = [line.strip() for line in host_resolv_conf.splitlines()]
     servers = [line.split()[1] for line in lines if line.startswith("nameserver") and len(line.split()) > 1]
     reachable = [server for server in servers if not server.startswith(("127.", "::1", "fe80:"))]

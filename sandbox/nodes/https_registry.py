@@ -36,7 +36,7 @@ def ensure(docker: Docker, layout: Layout, image: str) -> None:
 
 
 def run_command(layout: Layout, image: str) -> list[str]:
-    """The arguments of `docker` that start the container."""
+    """Return the arguments of `docker` that start the container."""
     return [
         "run",
         "--detach",
@@ -57,7 +57,7 @@ def run_command(layout: Layout, image: str) -> list[str]:
 
 
 def first_boot_files(layout: Layout) -> dict[str, tuple[int, str]]:
-    """The files that make a server's Docker trust the container under these registries' names."""
+    """Return the files that make a server's Docker trust the container under these registries' names."""
     if not layout.https_certificate.exists():
         return {}
     certificate = layout.https_certificate.read_text()
@@ -65,7 +65,7 @@ def first_boot_files(layout: Layout) -> dict[str, tuple[int, str]]:
 
 
 def hosts_lines() -> str:
-    """Lines of a server's hosts file."""
+    """Return the lines of a server's hosts file."""
     return "".join(f"{HTTPS_ADDRESS} {name}\n" for name in REGISTRIES)
 
 

@@ -17,7 +17,7 @@ class Release:
 
     @property
     def base(self) -> str:
-        """The image of its minimal system."""
+        """Return the image of its minimal system."""
         return f"debian:{self.name}-slim"
 
 
@@ -50,23 +50,23 @@ class ImageSource:
 
     @property
     def path(self) -> Path:
-        """The source directory."""
+        """Return the source directory."""
         return SOURCES / self.directory
 
     @property
     def content(self) -> str:
-        """A 12-digit hash of the names, modes and contents of the source's files."""
+        """Return a 12-digit hash of the names, modes and contents of the source's files."""
         own = content_hash(self.path)
         return own[:6] + self.on.content[:6] if self.on else own
 
     @property
     def tag(self) -> str:
-        """The name of the image on this machine."""
+        """Return the name of the image on this machine."""
         return self.upstream or f"{self.repository}:{self.content}"
 
     @property
     def repository(self) -> str:
-        """The name, without a tag, of one of the sandbox's own images."""
+        """Return the name, without a tag, of one of the sandbox's own images."""
         generation = "" if self.release in (BOOKWORM, None) else f"-{self.release.name}"
         return f"galera-swarm-{self.directory}{generation}"
 
@@ -129,12 +129,12 @@ SERVICES = (
 
 
 def has_source(name: str) -> bool:
-    """Whether the image can be built."""
+    """Return whether the image can be built."""
     return any(source.upstream == name for source in SERVICES)
 
 
 def sources_of(names: Collection[str], served: Collection[str] = ()) -> list[ImageSource]:
-    """The sources of those of the named images that have one.
+    """Return the sources of those of the named images that have one.
 
     A stack always has a database, so the default one is added unless another is named or already `served`.
     """
@@ -144,12 +144,12 @@ def sources_of(names: Collection[str], served: Collection[str] = ()) -> list[Ima
 
 
 def release_of(os_code: str) -> Release:
-    """The release that an order for this OS gets; Debian 12 if the sandbox does not have the OS."""
+    """Return the release that an order for this OS gets; Debian 12 if the sandbox does not have the OS."""
     return next((release for release in RELEASES if release.os_code == os_code), BOOKWORM)
 
 
 def content_hash(directory: Path) -> str:
-    """A short hash of every file below the directory, with its path and whether it is executable."""
+    """Return a short hash of every file below the directory, with its path and whether it is executable."""
     digest = hashlib.sha256()
     for path in sorted(each for each in directory.rglob("*") if each.is_file()):
         executable = bool(path.stat().st_mode & 0o100)

@@ -67,17 +67,17 @@ class Images:
         return source.tag
 
     def node(self, os_code: str) -> str:
-        """The server image for that OS, built on first use. Raises HostError."""
+        """Return the server image for that OS, built on first use. Raises HostError."""
         return self.ensure(NODES[release_of(os_code)])
 
     def nodes(self, os_codes: Collection[str]) -> list[ImageSource]:
-        """The server images for these systems; without any, one that exists already, or Debian 12's."""
+        """Return the server images for these systems; without any, an existing one, or Debian 12's."""
         asked = list(dict.fromkeys(NODES[release_of(code)] for code in os_codes))
         there = (each for each in NODES.values() if self._docker.inspect("image", each.tag) is not None)
         return asked or [next(there, NODES[BOOKWORM])]
 
     def has(self, name: str) -> bool:
-        """Whether the image is on this machine."""
+        """Return whether the image is on this machine."""
         return self._docker.inspect("image", name) is not None
 
     def fetch(self, name: str) -> str:
@@ -167,6 +167,9 @@ class Images:
 
 
 def _is_ours(name: str) -> bool:
-    """Whether the name is one of the sandbox's. The label is not enough, since derived images inherit it."""
+    """Return whether the name is one of the sandbox's.
+
+    The label is not enough, since derived images inherit it.
+    """
     known = {_NAMELESS, *(source.tag for source in SERVICES), *(release.base for release in RELEASES)}
     return name in known or name.startswith("galera-swarm-")

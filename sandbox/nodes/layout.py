@@ -42,44 +42,46 @@ class Layout:
 
     @property
     def sandbox_id(self) -> str:
-        """A 10-digit hash of the checkout's path."""
+        """Return a 10-digit hash of the checkout's path."""
         return hashlib.sha256(str(self.checkout.resolve()).encode()).hexdigest()[:10]
 
     @property
     def label(self) -> str:
-        """The label of everything that belongs to this sandbox, as `docker --label` and `--filter label=`
-        take it.
+        """Return the label of everything that belongs to this sandbox, as `docker --label` and `--filter
+        label=` take it.
         """
         return label_of(self.sandbox_id)
 
     @property
     def state(self) -> Path:
-        """The directory of everything that the sandbox writes."""
+        """Return the directory of everything that the sandbox writes."""
         return self.checkout / ".sandbox"
 
     @property
     def database(self) -> Path:
-        """The API's records."""
+        """Return the API's records."""
         return self.state / "cloud.sqlite"
 
     @property
     def disks(self) -> Path:
-        """The backing files of the servers' data disks."""
+        """Return the backing files of the servers' data disks."""
         return self.state / "disks"
 
     @property
     def halted(self) -> Path:
-        """One empty file for each server that was powered off on purpose."""
+        """Return one empty file for each server that was powered off on purpose."""
         return self.state / "halted"
 
     @property
     def registry_store(self) -> Path:
-        """The local registry's blobs."""
+        """Return the local registry's blobs."""
         return self.state / "registry"
 
     @property
     def https(self) -> Path:
-        """Key and certificate with which the local registry answers for registries other than Docker Hub."""
+        """Return the directory of the key and certificate with which the local registry answers for
+        registries other than Docker Hub.
+        """
         return self.state / "registry-https"
 
     @property
@@ -88,70 +90,70 @@ class Layout:
 
     @property
     def published(self) -> Path:
-        """Which image each tag in the local registry was made from."""
+        """Return which image each tag in the local registry was made from."""
         return self.state / "published.json"
 
     @property
     def fetched(self) -> Path:
-        """The images that were pulled, and not there before, one a line."""
+        """Return the images that were pulled, and not there before, one a line."""
         return self.state / "fetched-images"
 
     @property
     def host_report(self) -> Path:
-        """What the last probe of this machine found."""
+        """Return what the last probe of this machine found."""
         return self.state / "host.json"
 
     @property
     def slcli_conf(self) -> Path:
-        """The configuration for the stock client."""
+        """Return the configuration for the stock client."""
         return self.state / "slcli.conf"
 
     @property
     def known_hosts(self) -> Path:
-        """The servers' SSH host keys, for `python -m sandbox ssh`."""
+        """Return the servers' SSH host keys, for `python -m sandbox ssh`."""
         return self.state / "known_hosts"
 
     @property
     def api_log(self) -> Path:
-        """Output of the API process."""
+        """Return the file with the output of the API process."""
         return self.state / "api.log"
 
     @property
     def api_pid(self) -> Path:
-        """Process id of the API."""
+        """Return the file with the process id of the API."""
         return self.state / "api.pid"
 
     @property
     def lock(self) -> Path:
-        """Held by `up` and `down`, so that two of them never run at once."""
+        """Return the lock file that `up` and `down` hold, so that two of them never run at once."""
         return self.state / "lock"
 
     def container(self, guest_id: int) -> str:
-        """The name of a server's container."""
+        """Return the name of a server's container."""
         return f"galera-swarm-{self.sandbox_id}-{guest_id}"
 
     def image(self, image_id: int) -> str:
-        """The name of a captured server's image."""
+        """Return the name of a captured server's image."""
         return f"galera-swarm-{self.sandbox_id}-image:{image_id}"
 
     @property
     def registry_container(self) -> str:
-        """The name of the local registry's container."""
+        """Return the name of the local registry's container."""
         return f"galera-swarm-{self.sandbox_id}-registry"
 
     @property
     def https_container(self) -> str:
-        """The name of the container that serves the local registry over HTTPS."""
+        """Return the name of the container that serves the local registry over HTTPS."""
         return f"galera-swarm-{self.sandbox_id}-registry-https"
 
 
 def label_of(sandbox_id: str) -> str:
-    """The label of everything that belongs to the sandbox of that id."""
+    """Return the label of everything that belongs to the sandbox of that id."""
     return f"{SANDBOX_LABEL}={sandbox_id}"
 
 
 def checkout_layout() -> Layout:
-    """The layout of the project that uses this code; same rule as `project_of` in tools/checkout.py."""
+    """Return the layout of the project that uses this code, like `project_of` in tools/checkout.py."""
     if program := os.environ.get("GALERA_SWARM_PROGRAM"):
         return layout_of(Path(program))
     source = Path(__file__).absolute().parents[2]
@@ -160,7 +162,7 @@ def checkout_layout() -> Layout:
 
 
 def layout_of(checkout: Path) -> Layout:
-    """The layout that a checkout uses.
+    """Return the layout that a checkout uses.
 
     A machine runs one sandbox. A git worktree shares it by linking `.sandbox` to that of the main checkout.
     """

@@ -53,22 +53,22 @@ class PlainServer:
 
     @property
     def guest_id(self) -> int:
-        """The id in the names of its container and disks."""
+        """Return the id in the names of its container and disks."""
         return _FIRST_ID + self.number
 
     @property
     def private_ip(self) -> str:
-        """On eth0."""
+        """Return the address on eth0."""
         return f"{PRIVATE_GATEWAY.rpartition('.')[0]}.{self.number}"
 
     @property
     def public_ip(self) -> str:
-        """On eth1, unless it has one interface."""
+        """Return the address on eth1, unless the server has one interface."""
         return f"{PUBLIC_GATEWAY.rpartition('.')[0]}.{self.number}"
 
     @property
     def ssh(self) -> tuple[str, int]:
-        """Where its SSH answers."""
+        """Return where its SSH answers."""
         if self.shape.nat:
             return "127.0.0.1", 18000 + self.number
         is_inside = self.shape.one_interface or self.shape.behind
@@ -76,7 +76,7 @@ class PlainServer:
 
 
 def plain_servers(docker: Docker, layout: Layout) -> dict[str, PlainServer]:
-    """All plain servers by name, from their containers' labels."""
+    """Return all plain servers by name, from their containers' labels."""
     wanted = (f"--filter=label={layout.label}", f"--filter=label={PLAIN_LABEL}")
     shown = f'--format={{{{.Label "{PLAIN_LABEL}"}}}}'
     labels = map(json.loads, docker.listed("ps", "--all", *wanted, shown, purpose="list the plain servers"))
@@ -85,7 +85,7 @@ def plain_servers(docker: Docker, layout: Layout) -> dict[str, PlainServer]:
 
 
 def entry(server: PlainServer, others: dict[str, PlainServer]) -> dict[str, Any]:
-    """The server as an item of `servers.existing`, without `keyFile`."""
+    """Return the server as an item of `servers.existing`, without `keyFile`."""
     (host, port), shape = server.ssh, server.shape
     jump = others.get(shape.behind or "")
     return {

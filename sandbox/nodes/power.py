@@ -55,11 +55,11 @@ class Power:
             self._forget_listing()
 
     def listed(self, guest_id: int) -> PowerState:
-        """The power state, at most half a second old; a server that is not there is halted."""
+        """Return the power state, at most half a second old; a server that is not there is halted."""
         return _STATES.get(self._container_states().get(str(guest_id), ""), "HALTED")
 
     def container_state(self, guest_id: int) -> str | None:
-        """Docker's current status of the container; None if there is no container."""
+        """Return Docker's current status of the container; None if there is no container."""
         record = self._docker.inspect("container", self._layout.container(guest_id))
         return str(record["State"]["Status"]) if record else None
 
@@ -154,7 +154,7 @@ class Power:
             self._run("unpause", guest_id)
 
     def _container_states(self, *, fresh: bool = False) -> dict[str, str]:
-        """Docker's status of each server's container, by guest id."""
+        """Return Docker's status of each server's container, by guest id."""
         with self._listing_lock:
             taken, states = self._listing
             if not fresh and time.monotonic() - taken < LISTING_SECONDS:

@@ -53,7 +53,7 @@ def drop_unsynced_writes(docker: Docker, layout: Layout, guest_id: int) -> Path:
 
 
 def _is_on(loop: Path, directory: int, process: Path) -> bool:
-    """Whether the open directory is the process's mount of the loop device, and not this machine's."""
+    """Return whether the open directory is the process's mount of the loop device, and not this machine's."""
     (mount,) = re.findall(r"^mnt_id:\s*(\d+)", Path(f"/proc/self/fdinfo/{directory}").read_text(), re.M)
     sources = re.findall(rf"^{mount} .* - \S+ (\S+)", (process / "mountinfo").read_text(), re.M)
     device, machine = loop.stat().st_rdev, (Path("/"), Path(_DATA))

@@ -26,8 +26,9 @@ OPTIONAL_FEATURES: Mapping[str, str] = {
 
 
 def try_profile(docker: Docker, layout: Layout, profile: GuestProfile, image: str) -> dict[str, bool]:
-    """What a container with this profile can do, by the image's own check. Raises DockerError when none
-    starts.
+    """Return what a container with this profile can do, by the image's own check.
+
+    Raises DockerError when none starts.
     """
     output = docker.run(
         "run",
@@ -44,20 +45,22 @@ def try_profile(docker: Docker, layout: Layout, profile: GuestProfile, image: st
 
 
 def features_of(output: str) -> dict[str, bool]:
-    """The answers of `node-check`."""
+    """Return the answers of `node-check`."""
     words = [line.split() for line in output.splitlines()]
     return {line[1]: line[0] == "yes" for line in words if len(line) == 2 and line[0] in ("yes", "no")}
 
 
 def lacking_features(features: Mapping[str, bool]) -> list[str]:
-    """The needed features that are not there."""
+    """Return the needed features that are not there."""
     return [name for name in NEEDED_FEATURES if not features.get(name, False)]
 
 
 def choose_profile(
     docker: Docker, layout: Layout, facts: HostFacts, image: str, *, fresh: bool = False
 ) -> tuple[GuestProfile, dict[str, bool]]:
-    """The first profile that works, and what its servers can do. Raises HostError with what is missing.
+    """Return the first profile that works, and what its servers can do.
+
+    Raises HostError with what is missing.
 
     The answer is remembered for the same boot, engine and image; `fresh` asks again.
     """

@@ -20,7 +20,7 @@ class Progress:
 
     @property
     def seconds(self) -> float:
-        """Time since the command began."""
+        """Return the time since the command began."""
         return time.monotonic() - self._began
 
     def say(self, text: str) -> None:

@@ -43,7 +43,7 @@ ANSWER_SECONDS = 30.0
 
 
 def run_command(layout: Layout, image: str) -> list[str]:
-    """The arguments of `docker` that start the registry."""
+    """Return the arguments of `docker` that start the registry."""
     return [
         "run",
         "--detach",
@@ -60,18 +60,20 @@ def run_command(layout: Layout, image: str) -> list[str]:
 
 
 def repository_of(image: str) -> tuple[str, str]:
-    """The repository path and the tag under which the local registry serves the image."""
+    """Return the repository path and the tag under which the local registry serves the image."""
     name, _, tag = image.removeprefix(_other_registry(image)).partition(":")
     return (name if "/" in name else f"library/{name}"), tag or "latest"
 
 
 def short_name(image: str) -> str:
-    """A Docker Hub image's name without the default prefixes."""
+    """Return a Docker Hub image's name without the default prefixes."""
     return image.removeprefix("docker.io/").removeprefix("library/")
 
 
 def is_servable(image: str) -> bool:
-    """Whether servers pull the image from the local registry, as opposed to by digest or from elsewhere."""
+    """Return whether servers pull the image from the local registry, as opposed to by digest or from
+    elsewhere.
+    """
     return "@" not in image and _other_registry(short_name(image)).rstrip("/") in (
         "",
         *https_registry.REGISTRIES,
@@ -79,7 +81,7 @@ def is_servable(image: str) -> bool:
 
 
 def _other_registry(image: str) -> str:
-    """The name of the registry, with its slash, where the image is not Docker Hub's."""
+    """Return the name of the registry, with its slash, where the image is not Docker Hub's."""
     first, slash, _ = image.partition("/")
     return first + slash if slash and ("." in first or ":" in first) else ""
 
@@ -95,7 +97,7 @@ class Blob:
 
     @property
     def descriptor(self) -> dict[str, Any]:
-        """The blob as a manifest names it."""
+        """Return the blob as a manifest names it."""
         return {"mediaType": self.media_type, "size": self.size, "digest": self.digest}
 
 
@@ -140,13 +142,16 @@ class Registry:
         return True
 
     def serves(self, image: str) -> bool:
-        """Whether the registry's store has the image, whoever uploaded it. Works while it is stopped."""
+        """Return whether the registry's store has the image, whoever uploaded it.
+
+        Works while it is stopped.
+        """
         repository, tag = repository_of(image)
         kept = self._layout.registry_store / "docker/registry/v2/repositories" / repository
         return (kept / "_manifests/tags" / tag / "current/link").exists()
 
     def published(self) -> dict[str, str]:
-        """The images that were put into the registry, each with the id of its content."""
+        """Return the images that were put into the registry, each with the id of its content."""
         if not self._layout.published.exists():
             return {}
         content: dict[str, str] = json.loads(self._layout.published.read_text())
@@ -240,7 +245,7 @@ class Registry:
 
 
 def blobs_of(tar: tarfile.TarFile) -> tuple[Blob, list[Blob]]:
-    """The configuration and the layers of the one image in an archive of `docker save`."""
+    """Return the configuration and the layers of the one image in an archive of `docker save`."""
     index = tar.extractfile("manifest.json")
     if index is None:
         message = "The archive of 'docker save' has no manifest.json; Docker is too old."

@@ -69,7 +69,9 @@ def test_a_local_image_is_published_again_in_case_it_was_rebuilt(
     (tag / "link").write_text("sha256:1")
     layout.published.write_text(json.dumps({"mariadb:11.8": "1"} | ({"ours:1": "1"} if is_published else {})))
     there = [NODES[BOOKWORM], REGISTRY]
-    records = {("image", one.tag): {"Config": {"Labels": {CONTENT_LABEL: one.content}}} for one in there}
+    records = {
+        ("image", image.tag): {"Config": {"Labels": {CONTENT_LABEL: image.content}}} for image in there
+    }
     docker = FakeDocker(program="false", records=records | ({("image", "ours:1"): {}} if is_here else {}))
     options = Namespace(image=["ours:1"], os=[])
     images = Images(docker, layout, progress)
@@ -87,7 +89,9 @@ def test_the_system_that_is_made_ready_is_the_one_that_an_order_gets(
     layout.state.mkdir()
     layout.published.write_text('{"mariadb:11.8": "1"}')
     there = [NODES[release], REGISTRY]
-    records = {("image", one.tag): {"Config": {"Labels": {CONTENT_LABEL: one.content}}} for one in there}
+    records = {
+        ("image", image.tag): {"Config": {"Labels": {CONTENT_LABEL: image.content}}} for image in there
+    }
     docker, progress = FakeDocker(program="false", records=records), Progress(output)
     options = Namespace(image=[], os=[code])
     node, _ = lifecycle.make_images(

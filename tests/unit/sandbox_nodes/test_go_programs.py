@@ -61,14 +61,16 @@ OLDER = {"hashicorp/consul:2.1": "1.14.11", "hashicorp/consul:1.19.2": "1.14.11"
 UNFREE = {f"github.com/hashicorp/consul/{part}" for part in ("envoyextensions", "troubleshoot")}
 
 
-@pytest.mark.parametrize("one", [one for one in SERVICES if one.modules], ids=lambda one: one.tag)
-def test_an_image_is_made_of_the_modules_of_its_own_version(one: ImageSource) -> None:
-    modules = (one.path / str(one.modules) / "go.mod").read_text()
-    version = OLDER.get(one.tag, one.tag.rpartition(":")[2].removeprefix("v"))
+@pytest.mark.parametrize(
+    "image", [service for service in SERVICES if service.modules], ids=lambda image: image.tag
+)
+def test_an_image_is_made_of_the_modules_of_its_own_version(image: ImageSource) -> None:
+    modules = (image.path / str(image.modules) / "go.mod").read_text()
+    version = OLDER.get(image.tag, image.tag.rpartition(":")[2].removeprefix("v"))
     assert f"v{version}" in modules.split()
     assert not UNFREE.intersection(modules.split())
 
 
 def test_every_go_mod_belongs_to_an_image() -> None:
-    used = {one.path / one.modules / "go.mod" for one in SERVICES if one.modules}
+    used = {service.path / service.modules / "go.mod" for service in SERVICES if service.modules}
     assert used == set(SOURCES.rglob("go.mod"))
