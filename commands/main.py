@@ -12,6 +12,7 @@ from commands.command import Command
 from commands.tree import COMMANDS, overview, parse
 from tools.errors import PartlyDoneError, explained
 from tools.proxies import proxy_variables
+from tools.terminal.streams import complain, is_write_failure, run_with_streams
 
 FAILED, PARTLY_DONE, INTERRUPTED = 1, 5, 130
 #: The hidden command with which the installed `galera-swarm` completes a command line.
@@ -29,6 +30,10 @@ LOCKING = frozenset(
 
 def main(words: Sequence[str], *, enter: bool = True) -> int:
     """Run a command line; returns the exit status. Without `enter` it runs in the caller's environment."""
+    return run_with_streams("galera-swarm", lambda: _run(words, enter=enter))
+
+
+def _run(words: Sequence[str], *, enter: bool) -> int:
     if not words or words[0] in ("-h", "--help", "help"):
         print(overview())
         return 0
@@ -56,14 +61,14 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
         with unlocked_keys(options.stack), _lock(command, options):
             return command.run(options) or 0
     except KeyboardInterrupt:
-        print(f"\n{who}: interrupted; run it again to continue", file=sys.stderr)
+        complain(f"\n{who}: interrupted; run it again to continue")
         return INTERRUPTED
-    except BrokenPipeError:
-        # The reader has seen enough, as with `| head`. Python would report it again at exit.
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-        return FAILED
-    except Exception as exc:  # noqa: BLE001 - no command ends in a traceback
-        print(f"{who}: {explained(exc)}", file=sys.stderr)
+    except Exception as exc:  # no command ends in a traceback
+        if is_write_failure(exc):
+            raise
+        complain(f"{who}: {explained(exc)}")
+        for note in getattr(exc, "__notes__", ()):
+            print(note, file=sys.stderr)
         return PARTLY_DONE if isinstance(exc, PartlyDoneError) else FAILED
 
 

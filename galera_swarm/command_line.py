@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import argparse
+import io
 import os
 import shutil
+import signal
 import subprocess
 import sys
 from collections.abc import Mapping, Sequence
@@ -39,18 +41,34 @@ _MORE = {
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command; returns the exit status."""
     words = list(sys.argv[1:] if arguments is None else arguments)
+    if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.errors == "strict":
+        sys.stdout.reconfigure(errors="backslashreplace")
     try:
-        return _run(words)
+        status = _run(words)
+        print(end="", flush=True)
     except CommandError as error:
         print(f"galera-swarm: {error}", file=sys.stderr)
     except OSError as error:
+        _discard_unwritten()
+        if isinstance(error, BrokenPipeError):  # as with `| head`
+            return 128 + signal.SIGPIPE
         print(f"galera-swarm: {error.filename or 'this machine'}: {error.strerror}", file=sys.stderr)
     except KeyboardInterrupt:
         print("galera-swarm: interrupted", file=sys.stderr)
         return 130
     except Exception as error:  # noqa: BLE001 - no command ends in a traceback
         print(f"galera-swarm: unexpected {type(error).__name__}: {error}", file=sys.stderr)
+    else:
+        return status
     return 1
+
+
+def _discard_unwritten() -> None:
+    """At its exit, Python would try a failed write again, and report it with a status of its own."""
+    try:
+        print(end="", flush=True)
+    except OSError:
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
 def version() -> str:
@@ -192,7 +210,7 @@ def _described() -> Path:
 def _overview() -> str:
     source = _described()
     starter = tree(source)
-    parts = ["usage: galera-swarm [-C DIR] COMMAND [OPTION …]", f"Projects:\n{_table(OWN)}"]
+    parts = ["usage: galera-swarm [-C DIR] COMMAND [OPTION ...]", f"Projects:\n{_table(OWN)}"]
     if starter:
         listed = subprocess.run([*starter, "--help"], stdout=subprocess.PIPE, text=True, check=False)
         parts.append(listed.stdout.rstrip())

@@ -5,10 +5,15 @@ import sys
 from sandbox.api.driver import NodeError
 from sandbox.cli.control import ControlError
 from sandbox.cli.parser import parse
+from tools.terminal.streams import is_write_failure, run_with_streams
 
 
 def main(arguments: list[str] | None = None) -> int:
     """Run one command and return its exit status. An error becomes one line on standard error."""
+    return run_with_streams("sandbox", lambda: _run(arguments))
+
+
+def _run(arguments: list[str] | None) -> int:
     options = parse(arguments)
     try:
         status: int = options.run(options)
@@ -17,7 +22,9 @@ def main(arguments: list[str] | None = None) -> int:
         return 1
     except KeyboardInterrupt:
         return 130
-    except Exception as exc:  # noqa: BLE001 - no command ends in a traceback
+    except Exception as exc:  # no command ends in a traceback
+        if is_write_failure(exc):
+            raise
         print(f"sandbox: unexpected {type(exc).__name__}: {exc}", file=sys.stderr)
         return 1
     return status

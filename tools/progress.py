@@ -1,12 +1,13 @@
 """Progress of long steps: what is done, for how long, how much is left where a usual time is known."""
 
-import sys
 import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from tools.terminal.device import device_of
 from tools.terminal.layout import show
+from tools.terminal.wrapping import wrap
 
 _TERMINAL_EVERY_SECONDS = 0.5
 _LOG_EVERY_SECONDS = 15.0
@@ -15,6 +16,12 @@ _LOG_EVERY_SECONDS = 15.0
 def say(text: str) -> None:
     """Print a message, unbuffered. In a terminal, its lines break between words."""
     show(text)
+
+
+def live_line(text: str) -> str:
+    """The words of a line of progress that fit into one row, since only that can be erased again."""
+    columns = device_of().columns - 1
+    return wrap(text, columns)[0][:columns]
 
 
 def duration(seconds: float) -> str:
@@ -43,7 +50,7 @@ def step(what: str, usual_seconds: float | None = None) -> Iterator[None]:
     start, every 15 seconds, and at the end. A failure is marked and re-raised."""
     begun = time.monotonic()
     ended = threading.Event()
-    terminal = sys.stdout.isatty()
+    terminal = device_of().can_redraw
     if not terminal:
         say(f"{what} …" + (f" (usually {duration(usual_seconds)})" if usual_seconds else ""))
 
@@ -52,7 +59,7 @@ def step(what: str, usual_seconds: float | None = None) -> Iterator[None]:
         while not ended.wait(every):
             line = f"{what}: {expectation(time.monotonic() - begun, usual_seconds)}"
             if terminal:
-                print(f"\r\033[K{line}", end="", flush=True)
+                print(f"\r\033[K{live_line(line)}", end="", flush=True)
             else:
                 say(f"  {line}")
 

@@ -148,8 +148,8 @@ class Aerospike(pulumi.ComponentResource):
                 network_id=args.network_id,
                 search_domains=args.search_domains,
                 files=[
-                    self._secret(name, "discovery", _AGENT.read_text(), 0o755),
-                    self._secret(f"{name}-protocol", "info_protocol.py", _PROTOCOL.read_text(), 0o444),
+                    self._secret(name, "discovery", _AGENT.read_text("utf-8"), 0o755),
+                    self._secret(f"{name}-protocol", "info_protocol.py", _PROTOCOL.read_text("utf-8"), 0o444),
                 ],
                 health=Health(command=[script, "--health"], interval="10s", start_period="15s"),
                 stop_grace="20s",

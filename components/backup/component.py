@@ -174,7 +174,7 @@ class Backup(pulumi.ComponentResource):
 
     def _scripts(self) -> SwarmFile:
         paths = [*filter(Path.is_file, _SCRIPTS.iterdir()), *_SCRIPTS.glob("backup_agent/*.py")]
-        texts = {path.relative_to(_SCRIPTS).as_posix(): path.read_text() for path in paths}
+        texts = {path.relative_to(_SCRIPTS).as_posix(): path.read_text("utf-8") for path in paths}
         content = bundle(texts | agents_shared_code(), into=_INSIDE, start="agent")
         return SwarmFile(
             f"{self._name}-scripts",

@@ -134,7 +134,7 @@ class Consul(pulumi.ComponentResource):
         """Return the files that are the same for every agent."""
         files = {
             script: SwarmFileArgs(
-                path=f"{INSIDE}/{script}", content=(_SERVICE_FILES / script).read_text(), mode=0o555
+                path=f"{INSIDE}/{script}", content=(_SERVICE_FILES / script).read_text("utf-8"), mode=0o555
             )
             for script in ("entrypoint", "health")
         }
@@ -212,7 +212,7 @@ class Consul(pulumi.ComponentResource):
                     node=host.hostname,
                     address=host.private_ip,
                     domain=args.domain,
-                    script=(_SERVICE_FILES / "resolver").read_text(),
+                    script=(_SERVICE_FILES / "resolver").read_text("utf-8"),
                 ),
                 pulumi.ResourceOptions(parent=self, depends_on=[working]),
             )

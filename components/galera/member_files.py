@@ -113,7 +113,7 @@ def script_texts(flavor: Name, instead: Sequence[str] = ()) -> dict[str, str]:
 
 
 def _shipped(script: Path) -> str:
-    return without_comments(script.name, script.read_text())
+    return without_comments(script.name, script.read_text("utf-8"))
 
 
 def container_user(flavor: Name) -> str | None:

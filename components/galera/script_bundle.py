@@ -41,7 +41,7 @@ def agents_shared_code() -> dict[str, str]:
     """services/agent_common, by the paths under which an agent imports it."""
     root = Path(__file__).resolve().parents[2]
     paths = sorted((root / "services" / "agent_common").glob("*.py"))
-    return {path.relative_to(root).as_posix(): path.read_text() for path in paths}
+    return {path.relative_to(root).as_posix(): path.read_text("utf-8") for path in paths}
 
 
 def python_bundle(sources: Path, *, into: str) -> str:
@@ -49,7 +49,7 @@ def python_bundle(sources: Path, *, into: str) -> str:
     spec = find_spec("pymysql")
     library = Path(spec.origin if spec and spec.origin else "").parent
     own = [sources / "do", *sources.rglob("*.py"), *sources.rglob("*.sql")]
-    texts = {path.relative_to(sources).as_posix(): path.read_text() for path in own}
+    texts = {path.relative_to(sources).as_posix(): path.read_text("utf-8") for path in own}
     for path in library.rglob("*.py"):
-        texts[path.relative_to(library.parent).as_posix()] = path.read_text().rstrip("\n") + "\n"
+        texts[path.relative_to(library.parent).as_posix()] = path.read_text("utf-8").rstrip("\n") + "\n"
     return bundle(texts | agents_shared_code(), into=into, start="do")

@@ -211,7 +211,7 @@ def programs(plan: BalancerPlan) -> dict[str, str]:
     """The scripts in a load balancer's container, by name."""
     names = ["health", "serve", "members.lua", "writer.lua", "discovery.lua"]
     names += ["nearby.lua"] * plan.wan + ["trust.lua"] * plan.client_address
-    texts = {name: (_SERVICE_FILES / name).read_text() for name in names}
+    texts = {name: (_SERVICE_FILES / name).read_text("utf-8") for name in names}
     if plan.client_address:
         texts["discovery.lua"] = client_address.unused_until_checked(texts["discovery.lua"])
     return texts

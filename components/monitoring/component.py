@@ -234,7 +234,7 @@ class Monitoring(pulumi.ComponentResource):
             env={"GOMEMLIMIT": f"{args.memory_mb * 9 // 10}MiB"},
             files=[
                 self._config_file("config", config.CONFIG, scrape_config),
-                self._config_file("alerts", config.ALERTS, _RULES.read_text()),
+                self._config_file("alerts", config.ALERTS, _RULES.read_text("utf-8")),
                 self._config_file("pages", f"{config.PAGES}/index.html", config.pages()),
                 self._access,
                 self._secret_file("page-password", config.PAGE_WORD, self.password),

@@ -283,7 +283,7 @@ def arguments(keep_days: int, keep_gb: int, url: str) -> list[str]:
 
 def pages() -> str:
     """The console template of all pages. It works with Prometheus 2.42 and later, including 3."""
-    return "".join(part.read_text() for part in sorted(_PAGES.glob("*.html")))
+    return "".join(part.read_text("utf-8") for part in sorted(_PAGES.glob("*.html")))
 
 
 def members_access(password: str, *, verifies: bool = False) -> str:

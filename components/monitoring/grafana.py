@@ -77,9 +77,9 @@ def dashboards() -> dict[str, str]:
 
 def dashboard(name: str) -> str:
     """A dashboard's JSON."""
-    return (_SERVICES / "dashboards" / f"{name}.json").read_text()
+    return (_SERVICES / "dashboards" / f"{name}.json").read_text("utf-8")
 
 
 def start() -> str:
     """The container's entrypoint script."""
-    return (_SERVICES / "grafana.sh").read_text()
+    return (_SERVICES / "grafana.sh").read_text("utf-8")

@@ -120,7 +120,7 @@ class SiteFiles:
 
     def _file(self, source: str, path: str, mode: int = 0o444) -> SwarmFile:
         name = f"{self._name}-{source.replace('.', '-')}"
-        content = (_SCRIPTS / source).read_text()
+        content = (_SCRIPTS / source).read_text("utf-8")
         return SwarmFile(name, SwarmFileArgs(path=path, content=content, mode=mode), self._child)
 
     def _secret(self, role: str, content: pulumi.Input[str], salt: pulumi.Output[str]) -> SwarmFile:

@@ -1,8 +1,6 @@
 """Shows a Pulumi run: a line for each phase and, on a terminal, a live line below them."""
 
-import shutil
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -13,6 +11,8 @@ from pathlib import Path
 from operations.deploy.events import RunEvents
 from operations.deploy.processes import supervise
 from tools.checkout import LOGS
+from tools.progress import live_line
+from tools.terminal.device import device_of
 
 _TERMINAL_SECONDS = 0.25
 #: In a log, a line after this much silence shows that the run is alive, and what it waits for.
@@ -59,7 +59,7 @@ class Display:
 
     def __init__(self, events: RunEvents) -> None:
         self._events = events
-        self._is_terminal = sys.stdout.isatty()
+        self._is_terminal = device_of().can_redraw
         self._begun = self._printed = time.monotonic()
         self._lock = threading.Lock()
 
@@ -73,8 +73,7 @@ class Display:
         """Update the live line, or end a long silence in a log."""
         with self._lock:
             if self._is_terminal:
-                live = f"{self._clock()} {self._state()}"[: shutil.get_terminal_size().columns - 1]
-                _write(_CLEAR + live)
+                _write(_CLEAR + live_line(f"{self._clock()} {self._state()}"))
             elif time.monotonic() - self._printed >= _LOG_SECONDS:
                 self._print(self._state())
 

@@ -98,9 +98,11 @@ class _Batch:
         pieces = start if is_whole else chain(start, iter(self.queue.get, None))
         try:
             with self.in_member("bash", "-c", _CLIENT, "sql", *options) as command:
-                client = subprocess.Popen(command, stdin=subprocess.PIPE)
+                # `ssh` would hide that its output cannot be written, or report it as a failure of SSH.
+                relay = None if sys.stdout.isatty() else subprocess.PIPE
+                client = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=relay)
                 Thread(target=self._send, args=(pieces, client.stdin, is_binary), daemon=True).start()
-                status = client.wait()
+                status = _print_results(client)
         finally:
             if self.uploads:
                 with self.in_member("rm", "-rf", self.directory) as command:
@@ -161,6 +163,21 @@ class _Batch:
                     return copy
         message = f"{load.path} could not be copied into the member's container"
         raise OperationError(message)
+
+
+def _print_results(client: "subprocess.Popen[bytes]") -> int:
+    """Copy the client's output to stdout as it arrives; returns its exit status. Raises OSError."""
+    if client.stdout:
+        with client.stdout:
+            try:
+                while chunk := os.read(client.stdout.fileno(), 1 << 16):
+                    sys.stdout.buffer.write(chunk)
+                    sys.stdout.buffer.flush()
+            except OSError:
+                client.terminate()
+                client.wait()
+                raise
+    return client.wait()
 
 
 def _chosen(members: list[Member], name: str, first_server: Host) -> Member:

@@ -12,6 +12,7 @@ from tools.checkout import ROOT, import_path
 from tools.errors import ToolError
 from tools.install.steps import Step
 from tools.progress import say
+from tools.terminal.device import device_of
 
 _COMPILED = frozenset({"engine", "plugins"})
 #: Pulumi installs the plugins, one of which runs in the virtual environment.
@@ -89,6 +90,6 @@ def _command(names: Iterable[str]) -> list[str]:
 
 def _print_lines(lines: Iterable[str]) -> None:
     """Print whole lines, since other steps share the terminal and may be updating its last line."""
-    start = "\r\033[K" if sys.stdout.isatty() else ""
     for line in lines:
-        say(start + line.rstrip("\n"))
+        print("\r\033[K" * device_of().can_redraw, end="")
+        say(line.rstrip("\n"))
