@@ -74,6 +74,7 @@ nav:
   - Reference:
       - reference/commands.md
       - reference/json.md
+      - reference/terminal.md
       - reference/configuration.md
       - reference/changes.md
       - reference/outputs.md

@@ -2,25 +2,33 @@
 
 import json
 from argparse import REMAINDER, Namespace
+from collections.abc import Sequence
+from functools import partial
+from typing import TYPE_CHECKING
 
 from commands.command import JSON, Command, option, stack_of, switch
 from tools.errors import ToolError
 from tools.terminal.device import device_of
+
+if TYPE_CHECKING:
+    from components.preflight import Finding
 
 
 def _status(options: Namespace) -> int:
     from status.show import show
 
     if options.watch:
-        if options.json:
-            message = "--watch and --json cannot be combined"
+        if options.json or options.all:
+            message = f"--watch and --{'json' if options.json else 'all'} cannot be combined"
             raise ToolError(message)
         return _watch(options)
-    return show(stack_of(options), json_format=options.json, members_only=options.members)
+    return show(
+        stack_of(options), json_format=options.json, members_only=options.members, everything=options.all
+    )
 
 
 def _watch(options: Namespace) -> int:
-    from status.show import watch
+    from status.watch import watch
 
     return watch(stack_of(options))
 
@@ -28,7 +36,13 @@ def _watch(options: Namespace) -> int:
 def _doctor(options: Namespace) -> int:
     from operations.doctor.examination import doctor
 
-    return doctor(options.stack, json_format=options.json)
+    return doctor(options.stack, json_format=options.json, conclude=partial(_conclude, options))
+
+
+def _conclude(options: Namespace, findings: "Sequence[Finding]") -> None:
+    from status.after_doctor import conclude
+
+    conclude(stack_of(options), findings)
 
 
 def _output(options: Namespace) -> None:
@@ -108,6 +122,7 @@ COMMANDS = (
         "1: the state could not be determined, or nothing is deployed.",
         options=(
             JSON,
+            switch("--all", "show every row in a terminal too, as a pipe gets them"),
             switch("--watch", "refresh the screen until Ctrl-C"),
             switch("--members", "let only the members decide the exit code"),
         ),

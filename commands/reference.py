@@ -24,6 +24,7 @@ and `--json` a [stable format](json.md).
 | 2 | `status`, `doctor`, `check-consistency`, `drill` or `test-alert` found a problem. |
 | 5 | The command did only a part of its work. It lists the missing parts on stderr. |
 | 130 | Interrupted. Run the command again to continue. |
+| 141 | The reader of the output [has closed the pipe](terminal.md#streams). |
 
 `sql` and `ssh` exit with the code of the program on the server, and with 255 if SSH fails. `make` turns every
 failure into 2, so scripts should call `galera-swarm`.

@@ -84,8 +84,17 @@ def aerospike_table(outputs: Outputs, nodes: Sequence[AerospikeNow]) -> Table:
     return table
 
 
+def _brief(outputs: Outputs, nodes: Sequence[AerospikeNow]) -> str:
+    joined = sum(one.is_in_cluster_of(len(nodes)) for one in nodes)
+    full = [f"{one.node} refuses writes to {', '.join(one.full)}" for one in nodes if one.full]
+    return "; ".join([f"{joined} of {len(aerospike_nodes(outputs))} nodes in one cluster", *full])
+
+
 VIEW = View(
     name="aerospike",
+    title="Aerospike",
+    brief=_brief,
+    service=lambda node: node[0],
     places=aerospike_nodes,
     ask=lambda session, server, node, _: ask_aerospike(session, server, node),
     silent=lambda server, node: AerospikeNow(server=server, node=node[0]),

@@ -1,4 +1,4 @@
-"""`python -m status.after_up STACK DEVICE`: the screen and the verdict with which `up` ends, as JSON."""
+"""`python -m status.after_up STACK DEVICE [--now]`: the screen and the verdict that end `up`, as JSON."""
 
 import gc
 import json
@@ -11,11 +11,15 @@ from client.stack import DeployedStack
 from providers.ssh import SshError
 from services.agent_common.masking import printable
 from status import backup
-from status.report import MEMBERS, Report
+from status.overview import overview
+from status.problems import Problem, assess
+from status.report import MEMBERS, Report, collect
 from status.services import VIEWS
 from status.show import rendered, settled
+from status.verdict import state, verdict
 from tools.errors import ToolError
 from tools.terminal.device import Device
+from tools.terminal.fitting import fit
 
 _ASK = "/opt/galera-swarm-backup/do ask foreign"
 
@@ -47,15 +51,30 @@ def _foreign_repository(report: Report) -> str:
     return ""
 
 
-def main(stack: str, device: Device) -> None:
+def screens(report: Report, device: Device) -> dict[str, str]:
+    """The texts of `Verdict` in operations/deploy/status_check.py. In a terminal no warning is left out."""
+    if not device.is_terminal:
+        return {"screen": rendered(report, device)}
+    found, heading = assess(report), state(report)
+    ending = verdict(report.stack, heading, found.problems, len(found.warnings))
+    failed = Problem("`up` has not finished: see its message above.", command="up")
+    after_error = verdict(report.stack, heading, found.problems or [failed], 0)
+    return {
+        "screen": "\n".join(fit(overview(report, found), device, sys.maxsize)),
+        "ending": "\n".join(["", *fit(ending, device, device.rows // 2)]),
+        "after_error": "\n".join(["", *fit(after_error, device, device.rows // 3)]),
+    }
+
+
+def main(stack: str, device: Device, *, waits: bool) -> None:
     try:
-        report = settled(DeployedStack(stack))
+        report = (settled if waits else collect)(DeployedStack(stack))
     except ToolError as exc:
         sys.exit(str(exc))
-    verdict = {"are_synced": MEMBERS not in report.problems, "missing": missing(report)}
-    print(json.dumps({"screen": rendered(report, device), **verdict}))
+    outcome = {"are_synced": MEMBERS not in report.problems, "missing": missing(report)}
+    print(json.dumps({**screens(report, device), **outcome}))
     gc.freeze()  # skips the garbage collection at exit, 0.2 s
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], Device(*json.loads(sys.argv[2])))
+    main(sys.argv[1], Device(*json.loads(sys.argv[2])), waits="--now" not in sys.argv[3:])

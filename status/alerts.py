@@ -91,8 +91,19 @@ def alert_table(_outputs: Outputs, rows: Sequence[AlertsNow]) -> Table:
     return table
 
 
+def _brief(_outputs: Outputs, rows: Sequence[AlertsNow]) -> str:
+    if fault := next((row.fault for row in rows if row.fault), ""):
+        return f"unknown; Prometheus: {fault}"
+    names = dict.fromkeys(one.name for row in rows for one in row.alerts)
+    return f"firing: {', '.join(names)}" if names else "none is firing"
+
+
 VIEW = View(
     name="alerts",
+    title="alerts",
+    brief=_brief,
+    service=lambda _: "monitoring",
+    warnings=lambda rows: [f"{one.name} is firing for {one.of}" for row in rows for one in row.alerts],
     places=lambda outputs: {one["server"]: one for one in (outputs.get("monitoring"),) if one},
     ask=lambda session, server, _place, _outputs: ask_alerts(session, server),
     silent=lambda server, _: AlertsNow(server=server, fault="unreachable"),

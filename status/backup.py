@@ -104,7 +104,7 @@ def backup_table(_outputs: Outputs, rows: Sequence[AgentNow]) -> Table:
         when = f"{one.at:%Y-%m-%d %H:%M:%S}" if one.at else "never" if one.what in _WHAT else "-"
         state = Text(one.state, style=_STYLES.get(one.state, ""))
         table.add_row(
-            {"proof": "restore test"}.get(one.what, one.what),
+            _title(one),
             state,
             when,
             age,
@@ -113,8 +113,29 @@ def backup_table(_outputs: Outputs, rows: Sequence[AgentNow]) -> Table:
     return table
 
 
+def _brief(_outputs: Outputs, rows: Sequence[AgentNow]) -> str:
+    subjects = summary(rows)
+    if failing := [one for one in subjects if one.state in ("late", "failed")]:
+        causes = dict.fromkeys(printable(one.trouble) for one in failing if one.trouble)
+        return "; ".join([", ".join(f"{_title(one)} {one.state}" for one in failing), *causes])
+    return f"the last is from {subjects[0].at:%Y-%m-%d %H:%M:%S} UTC" if subjects[0].at else "none yet"
+
+
+def _title(health: Health) -> str:
+    return {"proof": "restore test"}.get(health.what, health.what)
+
+
+def _warnings(rows: Sequence[AgentNow]) -> list[str]:
+    troubled = (one for one in summary(rows) if one.trouble and one.state not in ("late", "failed"))
+    return [f"{_title(one)}: {printable(one.trouble)}" for one in troubled]
+
+
 VIEW = View(
     name="backup",
+    title="backups",
+    brief=_brief,
+    warnings=_warnings,
+    needs_database=True,
     places=agents,
     ask=_ask,
     silent=lambda server, _: AgentNow(server=server, fault="unreachable"),

@@ -143,8 +143,25 @@ def _listed(members: str) -> list[str]:
     return [] if members in ("-", "none") else members.split(", ")
 
 
+def _brief(outputs: Outputs, balancers: Sequence[BalancerNow]) -> str:
+    up = [one for one in balancers if one.state == "up"]
+    writers = " and ".join(dict.fromkeys(one.writer for one in up)) or "none"
+    line = f"{len(up)} of {len(balancer_services(outputs))} up, writes go to {writers}"
+    return "; ".join([line, *virtual_ip_faults(balancers)])
+
+
+def _warnings(balancers: Sequence[BalancerNow]) -> list[str]:
+    down = [f"the one on {one.server} is not up: {one.state}" for one in balancers if one.state != "up"]
+    writers = {one.writer for one in balancers if one.state == "up"}
+    return down + ["they do not all send writes to one member"] * (len(writers) > 1 or "none" in writers)
+
+
 VIEW = View(
     name="loadBalancer",
+    title="load balancers",
+    brief=_brief,
+    warnings=_warnings,
+    needs_database=True,
     places=balancer_services,
     ask=_ask_server,
     silent=lambda server, _: BalancerNow(server=server, state="unreachable"),

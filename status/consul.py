@@ -68,8 +68,14 @@ def _leader(agent: AgentNow, names: Mapping[str, str]) -> str:
     return names.get(address, address) or "none"
 
 
+def _brief(outputs: Outputs, agents: Sequence[AgentNow]) -> str:
+    return f"{sum(bool(one.leader) for one in agents)} of {len(http_ports(outputs))} agents know a leader"
+
+
 VIEW = View(
     name="consul",
+    title="Consul",
+    brief=_brief,
     places=http_ports,
     ask=lambda session, server, port, _: ask_agent(session, server, port),
     silent=lambda server, _: AgentNow(server=server, answers=False),

@@ -79,8 +79,18 @@ def etcd_table(outputs: Outputs, members: Sequence[EtcdNow]) -> Table:
     return table
 
 
+def _brief(outputs: Outputs, members: Sequence[EtcdNow]) -> str:
+    unwell = [one for one in members if one.health != "healthy"]
+    states = [f"{one.member}: {one.state if one.alarms == '-' else one.alarms}" for one in unwell]
+    return "; ".join(
+        [f"{len(members) - len(unwell)} of {len(etcd_services(outputs))} members healthy", *states]
+    )
+
+
 VIEW = View(
     name="etcd",
+    title="etcd",
+    brief=_brief,
     places=etcd_services,
     ask=lambda session, server, service, _: ask_etcd(session, server, service),
     silent=lambda server, service: EtcdNow(member=service, server=server, state="unreachable"),

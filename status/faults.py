@@ -24,7 +24,7 @@ _UP = "Run `galera-swarm up`."
 
 def stack_faults(now: StackNow) -> dict[str, list[str]]:
     """Sentences by their name in `problems`."""
-    checked = (_addresses(now), _services(now), _accounts(now), _servers(now), skew(now.clocks))
+    checked = (_addresses(now), service_faults(now), _accounts(now), _servers(now), skew(now.clocks))
     found = zip(HEADLINES, checked, strict=True)
     return {name: texts for name, lines in found if (texts := [*map(printable, lines)])}
 
@@ -37,7 +37,8 @@ def _addresses(now: StackNow) -> Iterator[str]:
         yield "Run `galera-swarm doctor`, and see docs/runbooks/services.md#an-address-does-not-serve"
 
 
-def _services(now: StackNow) -> Iterator[str]:
+def service_faults(now: StackNow) -> Iterator[str]:
+    """A sentence for each declared service that does not run as declared."""
     if now.declared.failure:
         yield f"The declared services and users are unknown: {now.declared.failure}"
     if now.declared.services and not now.services:

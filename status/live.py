@@ -36,7 +36,7 @@ from status.view import View
 PATIENCE_SECONDS = 8.0
 _EVIDENCE_LINES = 12
 _TIMED_OUT = 124
-_NO_LEADER = "The swarm does not have a leader, so it restarts no container: see docs/runbooks/servers.md"
+NO_LEADER = "The swarm does not have a leader, so it restarts no container: see docs/runbooks/servers.md"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -70,6 +70,7 @@ class StackNow:
 
     shown: the rows of each of the VIEWS. upkeep: maintenance advice for the stack's owner.
     checked: the report of `cluster-checks`, if the stack has that service.
+    silent: why each server gave no answer, or an incomplete one.
     diagnosis: of the servers that answered; with the swarm's tasks only if something is amiss.
     """
 
@@ -89,6 +90,12 @@ class StackNow:
     probes: tuple[Probe, ...] = ()
     declared: Declared = field(default_factory=Declared)
     diagnosis: Diagnosis | None = None
+    silent: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def serving(self) -> list[MemberNow]:
+        """The members that accept queries."""
+        return [m for m in self.members if m.status == "Primary" and m.state in ("Synced", "Donor/Desynced")]
 
     @property
     def findings(self) -> dict[str, Findings]:
@@ -152,6 +159,7 @@ def _ask_servers(outputs: Outputs, declared: Declared | None) -> StackNow:
     return StackNow(
         diagnosis=diagnosis,
         lacks_leader=lacks_leader,
+        silent={a.hostname: a.problem for a in answers if a.problem},
         declared=declared or Declared(),
         probes=tuple(one for a in answers for one in a.probes),
         checked=checks.newest([a.checked for a in answers]) if "checks" in outputs else None,
@@ -159,7 +167,7 @@ def _ask_servers(outputs: Outputs, declared: Declared | None) -> StackNow:
         nodes=next((a.nodes for a in listing if a.nodes), ()),
         services=next((a.services for a in listing if a.services), ()),
         members=tuple(member for a in answers for member in a.members),
-        problems=(*(a.problem for a in answers if a.problem), *[_NO_LEADER] * lacks_leader),
+        problems=(*(a.problem for a in answers if a.problem), *[NO_LEADER] * lacks_leader),
         shown=tuple(tuple(a.rows[view] for a in answers if view in a.rows) for view in VIEWS),
         certificates=tuple(one for a in answers for one in a.certificates),
         clocks=diagnosis.clocks,

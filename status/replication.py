@@ -47,8 +47,24 @@ def _as_json(rows: Sequence[AgentReport]) -> object:
     }
 
 
+def _brief(_outputs: Outputs, rows: Sequence[AgentReport]) -> str:
+    report = holders_report(rows)
+    progress = report.progress if report.state == "copying" else ""
+    lag = "" if report.lag is None else f"lag {report.lag} s"
+    line = ", ".join(filter(None, [report.state, progress, lag]))
+    return "\n".join([line, *report.problems]) if report.state in _FAILING else line
+
+
+def _warnings(rows: Sequence[AgentReport]) -> list[str]:
+    report = holders_report(rows)
+    return [*(() if report.state in _FAILING else report.problems), *report.warnings]
+
+
 VIEW = View(
     name="replication",
+    title="replication",
+    brief=_brief,
+    warnings=_warnings,
     places=lambda outputs: {
         one["server"]: one["service"] for one in outputs.get("replication", {}).get("agents", ())
     },

@@ -1,6 +1,6 @@
-"""Renders the status screen from the stack's outputs and its servers' answers."""
+"""Every row of the status, as a pipe and `status --all` get it."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 
 from client.outputs import Database, Outputs
 from status import checks, consistency
@@ -26,7 +26,7 @@ def screen(report: Report) -> Iterator[Part]:
     if now.costs:
         yield cost_line(now.costs)
     yield ""
-    yield _members(database, now)
+    yield member_table(database, now.members)
     yield ""
     yield _database(database, now)
     if now.is_read_only:
@@ -44,6 +44,15 @@ def screen(report: Report) -> Iterator[Part]:
     if others is not None:
         yield ""
         yield others
+    yield from paragraphs(report, stack_faults(now))
+
+
+def paragraphs(report: Report, found: Mapping[str, list[str]]) -> Iterator[Text]:
+    """The text below the tables. A red paragraph is a problem, and a yellow one a warning.
+
+    found: as from `stack_faults`.
+    """
+    stack, outputs, now = report.stack, report.outputs, report.now
     for sentence in now.upkeep:
         yield Text(f"\n{sentence}")
     yield from consistency.paragraphs(now.findings, stack)
@@ -51,9 +60,9 @@ def screen(report: Report) -> Iterator[Part]:
         yield from checks.paragraphs(now.checked)
     if now.schema_change:
         yield Text(f"\n{now.schema_change}", style="red")
-    yield from _trouble(now)
+    yield from _trouble(now, found)
     yield from succession(outputs)
-    yield from certificate_trouble(issued)
+    yield from certificate_trouble(certificates(outputs, now.certificates))
 
 
 def _verdict(database: Database, now: StackNow, problems: list[str]) -> str:
@@ -95,11 +104,12 @@ def _servers(outputs: Outputs, now: StackNow) -> Table:
     return table
 
 
-def _members(database: Database, now: StackNow) -> Table:
+def member_table(database: Database, members: Sequence[MemberNow]) -> Table:
+    """One line for each member."""
     optional = ("SERVER", "ENDPOINT", "CLUSTER", "COMMITTED", "SIZE")
     table = Table("MEMBER", "SERVER", "STATE", "CLUSTER", "SIZE", "COMMITTED", "ENDPOINT", optional=optional)
     endpoints = {one["member"]: one for one in database.get("endpoints", ())}
-    for member in now.members:
+    for member in members:
         endpoint = endpoints.get(member.member)
         table.add_row(
             member.member,
@@ -133,8 +143,8 @@ def _other_services(database: Database, now: StackNow) -> Table | None:
     return table
 
 
-def _trouble(now: StackNow) -> Iterator[Part]:
-    for problem in (*map("\n".join, stack_faults(now).values()), *now.problems):
+def _trouble(now: StackNow, found: Mapping[str, list[str]]) -> Iterator[Text]:
+    for problem in (*map("\n".join, found.values()), *now.problems):
         yield Text(f"\n{problem}", style="red")
     clusters = by_cluster(now.members)
     if len(clusters) > 1:

@@ -1,19 +1,21 @@
-"""Prints the status of a stack once, or again and again."""
+"""Prints the status of a stack."""
 
 import json
 import time
-from datetime import datetime
 
 from client.members import NO_ANSWER
 from client.stack import DeployedStack
 from status.as_json import as_json
+from status.overview import overview
+from status.problems import assess
 from status.report import MEMBERS, Report, collect
 from status.screen import screen
-from tools.errors import ToolError
+from status.verdict import state, verdict
 from tools.terminal.device import Device, device_of
+from tools.terminal.fitting import fit
 from tools.terminal.layout import lay_out
 
-WATCH_SECONDS = 3.0
+_HEALTHY_ROWS = 24
 UNHEALTHY = 2
 #: How often `--members` checks again while a member's state may pass by itself.
 RECHECKS = 20
@@ -22,7 +24,9 @@ _PASSING = ("Donor", "Joining", "Joined", "Initialized")
 _SILENT_SECONDS = 90
 
 
-def show(stack: DeployedStack, *, json_format: bool = False, members_only: bool = False) -> int:
+def show(
+    stack: DeployedStack, *, json_format: bool = False, members_only: bool = False, everything: bool = False
+) -> int:
     """Print the status; returns 0 or UNHEALTHY. With `members_only`, only the members decide which.
 
     Raises ToolError when the status cannot be determined.
@@ -31,7 +35,7 @@ def show(stack: DeployedStack, *, json_format: bool = False, members_only: bool 
     if json_format:
         print(json.dumps(as_json(report), indent=2))
     else:
-        print(rendered(report, device_of()), end="")
+        print(rendered(report, device_of(), everything=everything), end="")
     is_unhealthy = MEMBERS in report.problems if members_only else report.problems
     return UNHEALTHY if is_unhealthy else 0
 
@@ -50,24 +54,15 @@ def settled(stack: DeployedStack) -> Report:
     return report
 
 
-def watch(stack: DeployedStack) -> int:
-    """Refresh the screen until Ctrl-C. Raises ToolError if the first query fails."""
-    last, at = "", datetime.now()
-    try:
-        while True:
-            try:
-                last, at, stale = rendered(collect(stack), device_of()), datetime.now(), ""
-            except ToolError as exc:
-                if not last:
-                    raise
-                stale = f"Last updated at {at:%H:%M:%S}; refreshing has failed since: {exc.problem}\n"
-            print("\033[2J\033[H" * device_of().can_redraw, end="")
-            print(last, f"{stale}{datetime.now():%H:%M:%S}, until Ctrl-C", sep="\n", flush=True)
-            time.sleep(WATCH_SECONDS)
-    except KeyboardInterrupt:
-        return 0
-
-
-def rendered(report: Report, device: Device) -> str:
-    """The screen as text."""
-    return "".join(f"{line}\n" for line in lay_out(screen(report), device))
+def rendered(report: Report, device: Device, *, rows: int = 0, everything: bool = False) -> str:
+    """The screen as text. A pipe gets every row. A terminal gets what fits into `rows`, and a verdict."""
+    if not device.is_terminal:
+        return "".join(f"{line}\n" for line in lay_out(screen(report), device))
+    found = assess(report)
+    ending = verdict(report.stack, state(report), found.problems, len(found.warnings))
+    if everything:
+        lines = [*lay_out([*screen(report), ""], device), *fit(ending, device, device.rows - 1)]
+    else:
+        usual = device.rows if found.problems else min(device.rows, _HEALTHY_ROWS)
+        lines = fit([*overview(report, found), *ending], device, rows or usual - 1)  # one for the prompt
+    return "".join(f"{line}\n" for line in lines)

@@ -39,8 +39,19 @@ def site_table(outputs: Outputs, sites: Sequence[SiteNow]) -> Table:
     return table
 
 
+def _brief(outputs: Outputs, sites: Sequence[SiteNow]) -> str:
+    faults = [f"{one.server}: {one.fault}" for one in sites if one.fault]
+    return "; ".join(
+        [f"answers on {len(sites) - len(faults)} of {len(site_ports(outputs))} servers", *faults]
+    )
+
+
 VIEW = View(
     name="wordpress",
+    title="WordPress",
+    brief=_brief,
+    service=lambda _: "wordpress",
+    needs_database=True,
     places=site_ports,
     ask=lambda session, server, port, _: ask_site(session, server, port),
     silent=lambda server, _: SiteNow(server=server, fault="unreachable"),

@@ -19,6 +19,8 @@ class View:
     ask: queries one server, given its session, name and place. Raises SshError when the session breaks.
     silent: the row of an unreachable server, given its name and place.
     table: renders all rows. fails: whether they make the stack unhealthy (`status` exits with 2).
+    title, brief: its name and its one line in a terminal. warnings: what needs a look although it
+    does not fail. needs_database: it fails whenever no member serves. service: the swarm service at a place.
     as_json: the rows in `status --json`; the format is documented and must stay compatible.
     tls_endpoints: pairs of a server and an endpoint there that presents a certificate from the stack's CA."""
 
@@ -28,5 +30,10 @@ class View:
     silent: Callable[[str, Any], Any]
     table: Callable[[Outputs, Sequence[Any]], Table]
     fails: Callable[[Sequence[Any]], bool]
+    title: str
+    brief: Callable[[Outputs, Sequence[Any]], str]
+    warnings: Callable[[Sequence[Any]], Sequence[str]] = lambda _: ()
+    needs_database: bool = False
+    service: Callable[[Any], str] = str
     as_json: Callable[[Sequence[Any]], object] | None = None
     tls_endpoints: Callable[[Outputs], Iterable[tuple[str, TlsEndpoint]]] = lambda _: ()

@@ -12,23 +12,35 @@ from typing import NamedTuple
 
 from operations.deploy.processes import python, supervise
 from tools.checkout import ROOT
+from tools.errors import ToolError
 from tools.terminal.device import device_of
+
+_UNKNOWN = "\nIt is unknown whether a database accepts writes: the stack has no status."
 
 
 class Verdict(NamedTuple):
-    """The output of status/after_up.py. are_synced: all members are Synced in one cluster."""
+    """The output of status/after_up.py. are_synced: all members are Synced in one cluster.
+
+    ending, after_error: the last lines in a terminal, after a success and after a failure.
+    """
 
     screen: str = ""
     are_synced: bool = False
     missing: Sequence[str] = ()
+    ending: str = ""
+    after_error: str = ""
 
 
 class StatusCheck:
-    """A context that starts the early check, and ends it if its result was not needed."""
+    """A context that starts the early check, and ends it if its result was not needed.
+
+    In a terminal, it adds the state of the database to an error that leaves it.
+    """
 
     def __init__(self, stack: str, environment: Mapping[str, str]) -> None:
         self._command = python("status.after_up", stack, json.dumps(astuple(device_of())))
         self._environment = dict(environment)
+        self._shown: Verdict | None = None
 
     def __enter__(self) -> "StatusCheck":
         self._early = subprocess.Popen(
@@ -41,9 +53,12 @@ class StatusCheck:
         )
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
         with self._early:
             self._early.kill()
+        if isinstance(error, ToolError) and device_of().is_terminal:
+            verdict = self._shown or self._ask("--now", stderr=subprocess.DEVNULL)
+            error.add_note(verdict.after_error or _UNKNOWN)
 
     def show(self, *, is_outdated: bool) -> Verdict:
         """Print the screen, and return the verdict."""
@@ -53,8 +68,12 @@ class StatusCheck:
             if self._early.returncode == 0:
                 verdict = Verdict(**json.loads(output.splitlines()[-1]))
         if not verdict.are_synced or verdict.missing:
-            lines: list[str] = []
-            has_failed = supervise(self._command, self._environment, lines.append)
-            verdict = Verdict() if has_failed else Verdict(**json.loads(lines[-1]))
+            verdict = self._ask()
         print(verdict.screen, end="", flush=True)
+        self._shown = verdict
         return verdict
+
+    def _ask(self, *options: str, stderr: int | None = None) -> Verdict:
+        lines: list[str] = []
+        has_failed = supervise([*self._command, *options], self._environment, lines.append, stderr=stderr)
+        return Verdict() if has_failed else Verdict(**json.loads(lines[-1]))

@@ -3,7 +3,7 @@
 import functools
 import io
 import json
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 
 from client.hosts import hosts
@@ -16,12 +16,17 @@ from settings import Settings
 from settings.validation import checked
 from tools.checkout import ROOT
 from tools.environment import program_lists_servers
+from tools.terminal.device import device_of
+from tools.terminal.layout import show
 
 INVALID, UNHEALTHY = 1, 2
 
 
-def doctor(stack: str, *, json_format: bool = False) -> int:
-    """Returns 0 without problems, 2 with some, 1 when the configuration is invalid. Raises ToolError."""
+def doctor(stack: str, *, json_format: bool, conclude: Callable[[Sequence[Finding]], None]) -> int:
+    """Returns 0 without problems, 2 with some, 1 when the configuration is invalid. Raises ToolError.
+
+    conclude: prints the verdict that ends the output in a terminal.
+    """
     engine = EngineStack.open(stack)
     settings = checked(
         stack, ROOT, io.StringIO(engine.state()), recorded_servers=program_lists_servers(stack)
@@ -32,7 +37,9 @@ def doctor(stack: str, *, json_format: bool = False) -> int:
     if json_format:
         print(json.dumps(document(names, found), indent=2))
     else:
-        print("\n".join(screen(names, found)))
+        show(*screen(names, found))
+        if names and device_of().is_terminal:
+            conclude(found.findings)
     return UNHEALTHY if found.problems else 0
 
 

@@ -83,7 +83,12 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
     say(f"\n{'ended after' if missing else 'done in'} {duration(time.monotonic() - begun)}")
     say(f"changes: {summary}" if changes else "no other changes" if plan.repairs else "no changes")
     if missing:
-        raise IncompleteError(name, changes, missing)
+        error = IncompleteError(name, changes, missing)
+        if verdict.after_error:
+            error.add_note(verdict.after_error)
+        raise error
+    if verdict.ending:
+        print(verdict.ending, flush=True)
     return changes
 
 

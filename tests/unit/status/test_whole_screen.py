@@ -341,7 +341,7 @@ def test_watch_refreshes_until_ctrl_c(
             raise KeyboardInterrupt
         servers["10.0.0.3"] = Completed(exit_status=1, stdout="", stderr="")
 
-    monkeypatch.setattr(show.time, "sleep", pause)
+    monkeypatch.setattr("status.watch.sleep", pause)
     assert status_of(["--watch"]) == 0
     seen = capsys.readouterr().out
     assert seen.index("3 of 3 members Synced") < seen.index("2 of 3 members Synced")
@@ -361,7 +361,7 @@ def test_watch_keeps_the_last_screen_while_there_is_no_answer(
         return answer
 
     monkeypatch.setattr(DeployedStack, "all_outputs", outputs_now)
-    monkeypatch.setattr(show.time, "sleep", lambda _: None)
+    monkeypatch.setattr("status.watch.sleep", lambda _: None)
     assert status_of(["--watch"]) == 0
     seen = capsys.readouterr()
     assert seen.out.count("0 of 0 members Synced") == 4

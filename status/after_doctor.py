@@ -1,0 +1,42 @@
+"""The verdict with which `doctor` ends in a terminal. Its own checks do not ask the database."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from client.stack import DeployedStack
+from components.preflight import Finding
+from status.problems import Problem, assess
+from status.report import collect
+from status.verdict import state, verdict
+from tools.errors import ToolError
+from tools.terminal.device import device_of
+from tools.terminal.fitting import Block, fit
+
+
+def conclude(stack: DeployedStack, findings: Sequence[Finding]) -> None:
+    """Print whether the database accepts writes, what is wrong, and the next command."""
+    device = device_of()
+    print("\n".join(["", *fit(_blocks(stack, findings), device, device.rows // 2)]))
+
+
+def _blocks(stack: DeployedStack, findings: Sequence[Finding]) -> list[Block]:
+    problems = [one for one in findings if not one.is_warning]
+    warnings = len(findings) - len(problems)
+    try:
+        report = collect(stack)
+    except ToolError as exc:
+        heading = [f"No database is known to accept writes: {exc.problem}."]
+        return verdict(stack.name, heading, _counted(problems), warnings, otherwise="up")
+    found = assess(report)
+    # What follows `doctor` is the repair, and then a look at its result.
+    causes = [replace(one, command="status") if one.command == "doctor" else one for one in found.problems]
+    unexplained = [one for one in problems if one.server not in found.servers]
+    return verdict(stack.name, state(report), [*causes, *_counted(unexplained)], warnings)
+
+
+def _counted(problems: Sequence[Finding]) -> list[Problem]:
+    """They are listed above, with their fixes."""
+    checks = ", ".join(dict.fromkeys(one.check for one in problems))
+    servers = ", ".join(dict.fromkeys(one.server for one in problems))
+    cause = f"Checks fail on {servers}: {checks}. Apply the fixes above."
+    return [Problem(cause, command="doctor")] if problems else []

@@ -1,0 +1,129 @@
+"""Separates failed servers, members and services from the findings that merely follow from them. No I/O.
+
+A finding is a consequence if it disappears once what has failed is left out of the report.
+"""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from client.server_findings import Fault
+from services.agent_common.masking import printable
+from status import balancers, checks
+from status.faults import service_faults
+from status.live import NO_LEADER, MemberNow, StackNow
+from status.report import Report
+from status.services import VIEWS
+from status.view import View
+
+
+@dataclass(frozen=True, kw_only=True)
+class Failures:
+    """servers: those that run nothing, as far as is known. has_lost_quorum: the cluster, through them.
+
+    members, services: those that fail for a reason of their own; each service with its sentence.
+    displaced: the services that lack containers because of the servers.
+    """
+
+    servers: Collection[str]
+    has_lost_quorum: bool
+    members: Sequence[MemberNow]
+    services: Mapping[str, str]
+    displaced: Sequence[str]
+
+
+def failures_of(report: Report, findings: Sequence[Fault]) -> Failures:
+    """findings: of the servers that answer."""
+    now = report.now
+    servers = {*now.silent, *(one.server for one in findings if one.stops_containers)}
+    lost = sum(one.server in servers for one in now.members)
+    has_lost_quorum = 0 < lost < len(now.members) <= 2 * lost and not now.serving
+    absent = [one for one in now.members if one.state != "Synced" and one.server not in servers]
+    stopped = {
+        name: printable(text)
+        for name, count in now.declared.services.items()
+        for text in service_faults(replace(now, declared=replace(now.declared, services={name: count})))
+        if now.services
+    }
+    displaced = [name for name in lacking(now) if servers and not _fails_elsewhere(name, now, servers)]
+    return Failures(
+        servers=servers,
+        has_lost_quorum=has_lost_quorum,
+        members=[] if has_lost_quorum else absent,
+        services={name: text for name, text in stopped.items() if name not in displaced},
+        displaced=displaced,
+    )
+
+
+def lacking(now: StackNow) -> list[str]:
+    """The declared services that run fewer containers than the swarm wants."""
+    listed = {one.get("Name"): one.get("Replicas", "") for one in now.services}
+    counts = {name: listed[name].split()[0].split("/") for name in now.declared.services if name in listed}
+    return [name for name, (running, wanted) in counts.items() if int(running) < int(wanted)]
+
+
+def _fails_elsewhere(service: str, now: StackNow, failed: Collection[str]) -> bool:
+    """Whether a working server has tried to run the service's container, and could not."""
+    if not now.diagnosis:
+        return False
+    working = {now.diagnosis.node_id(name) for name in now.diagnosis.surveys if name not in failed}
+    return any(t.service == service and t.node_id in working and t.error for t in now.diagnosis.swarm.tasks)
+
+
+def without(report: Report, failures: Failures) -> Report:
+    """What remains to be explained once the failures are known."""
+    now, outputs = report.now, report.outputs
+    is_out = bool(now.members) and not now.serving
+    managers = set(outputs.get("swarm", {}).get("managers", ()))
+    lacks_leader = now.lacks_leader and not 0 < len(managers) <= 2 * len(managers & {*failures.servers})
+    gone = {*failures.servers, *(one.member for one in failures.members)}
+    gone |= {server for server, name in balancers.VIEW.places(outputs).items() if name in failures.services}
+
+    def remaining(view: View, rows: Sequence[Any]) -> tuple[Any, ...]:
+        if failures.has_lost_quorum or (is_out and view.needs_database):
+            return ()
+        stopped = {at for at, one in view.places(outputs).items() if view.service(one) in failures.services}
+        return tuple(row for row in rows if row.server not in {*failures.servers, *stopped})
+
+    is_blind = is_out or failures.servers or outputs.get("checks", {}).get("service") in failures.services
+    is_unlisted = not now.services and not (failures.servers or now.lacks_leader)
+    probes = (
+        p for p in now.probes if gone.isdisjoint((p.server, p.role)) and p.source not in failures.servers
+    )
+    rest = replace(
+        now,
+        members=tuple(map(_without_reason, now.members)),
+        problems=(NO_LEADER,) * lacks_leader,
+        lacks_leader=lacks_leader,
+        probes=() if is_out else tuple(probes),
+        shown=tuple(map(remaining, VIEWS, now.shown)),
+        declared=now.declared if is_unlisted else replace(now.declared, services={}),
+        checked=replace(now.checked, blind="") if now.checked and is_blind else now.checked,
+    )
+    return replace(report, now=rest)
+
+
+def _without_reason(member: MemberNow) -> MemberNow:
+    incident = None if member.incident == member.reason else member.incident
+    return replace(member, reason=None, evidence=(), incident=incident)
+
+
+def consequences(report: Report, rest: Report, failures: Failures) -> Iterator[str]:
+    """What `without` has removed, in clauses."""
+    now = report.now
+    if failures.has_lost_quorum:
+        yield "the cluster has no quorum (docs/runbooks/cluster.md#quorum-is-lost)"
+    if lost := [one for one in now.members if one.server in failures.servers and one.state != "Synced"]:
+        state = lost[0].state if len({one.state for one in lost}) == 1 else "not Synced"
+        yield f"{', '.join(one.member for one in lost)} {'is' if len(lost) == 1 else 'are'} {state}"
+    if now.lacks_leader and not rest.now.lacks_leader:
+        yield "the swarm has no leader"
+    if count := len(failures.displaced):
+        yield f"{count} {'service lacks' if count == 1 else 'services lack'} containers"
+    if count := len({one.address for one in now.probes if one.problem and one not in rest.now.probes}):
+        yield f"{count} address {'check fails' if count == 1 else 'checks fail'}"
+    if checks.problem(now.checked) != checks.problem(rest.now.checked):
+        yield checks.problem(now.checked)
+    folded = set(report.problems) - set(rest.problems)
+    if views := [view.title for view in VIEWS if view.name in folded]:
+        yield f"also affected: {', '.join(views)}"

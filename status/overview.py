@@ -1,0 +1,123 @@
+"""The status for a terminal: the members, one line for each service, and the verdict. It fits the screen."""
+
+from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime
+
+from status.certificates import certificates
+from status.consequences import lacking
+from status.consistency import utc_time
+from status.costs import cost_line
+from status.problems import EVERYTHING, Assessment
+from status.report import Report
+from status.screen import member_table
+from status.services import VIEWS
+from tools.terminal.device import Text
+from tools.terminal.fitting import Block
+from tools.terminal.layout import Part, Table
+
+#: The ranks at which these get room on a screen; those of the verdict lie between them.
+_MEMBERS, _UNWELL_SERVICES, _SERVICES, _WARNINGS = 2, 4, 5, 6
+_OK, _WARNING = Text("ok", "green"), Text("warning", "yellow")
+_DEGRADED, _FAILING = Text("degraded", "yellow"), Text("failing", "red")
+_Row = tuple[str, Text, str]
+
+
+def overview(report: Report, found: Assessment) -> list[Block]:
+    """The blocks above the verdict."""
+    services = _services(list(_service_rows(report, found.rest)))
+    return [_members(report), services, _warnings(report.stack, found.warnings)]
+
+
+def _members(report: Report) -> Block:
+    database, members = report.outputs.get("database", {}), report.now.members
+    whole, absent = (member_table(database, some) for some in (members, []))
+    absent.rows = [row for row, one in zip(whole.rows, members, strict=True) if one.state != "Synced"]
+    whole.whole = absent.whole = ""
+    names = [f"{one.member} {one.state}" for one in members]
+    return Block([[whole, ""], [", ".join(names)], [absent] if absent.rows else [], []], [_MEMBERS] * 3)
+
+
+def _services(rows: Sequence[_Row]) -> Block:
+    whole, unwell = (
+        Table("SERVICE", "STATE", "DETAILS", wrapped="DETAILS", has_heading=False) for _ in range(2)
+    )
+    whole.rows += rows
+    unwell.rows += [row for row in rows if row[1] != _OK]
+    states = [
+        f"{state}: {', '.join(name for name, its_state, _ in rows if its_state == state)}"
+        for state in (_FAILING, _DEGRADED, _WARNING, _OK)
+        if any(row[1] == state for row in rows)
+    ]
+    if any(row[1] == _OK for row in rows):
+        unwell.caption = states[-1]
+    forms: list[list[Part]] = [[whole], [unwell] if unwell.rows else [*states], [*states], []]
+    return Block(forms, [_SERVICES, _SERVICES, _UNWELL_SERVICES])
+
+
+def _warnings(stack: str, warnings: Sequence[str]) -> Block:
+    """As many as there is room for, and the way to see everything."""
+    forms: list[list[Part]] = []
+    for count in range(len(warnings), -1, -1):
+        hidden = len(warnings) - count
+        more = f" and {hidden} {'more ' * bool(count)}warning{'s' * (hidden > 1)}" * bool(hidden)
+        pointer = Text(f"Every row{more}: galera-swarm {EVERYTHING} --stack {stack}", "dim")
+        forms.append([*(Text(f"Warning: {one.lstrip()}", "yellow") for one in warnings[:count]), pointer, ""])
+    return Block([*forms, []], [*[_WARNINGS] * len(warnings), _MEMBERS])
+
+
+def _service_rows(report: Report, rest: Report) -> Iterator[_Row]:
+    """A service is degraded if it suffers only from a failed server, which the verdict names."""
+    now = report.now
+    for view, rows, remaining in zip(VIEWS, now.shown, rest.now.shown, strict=False):
+        if not rows:
+            continue
+        if view.fails(remaining or rows):
+            state = _FAILING
+        elif len(remaining) < len(rows) or view.fails(rows):
+            state = _DEGRADED
+        else:
+            state = _WARNING if view.warnings(rows) else _OK
+        is_listed = state is _FAILING and remaining
+        yield view.title, state, "see below" if is_listed else view.brief(report.outputs, remaining or rows)
+    yield from _certificates(report)
+    yield from _comparison(report)
+    if short := lacking(now):
+        yield "containers", _DEGRADED, f"{len(short)} of {len(now.services)} services lack some"
+    elif now.services:
+        counts = [str(one.get("Replicas", "")).partition(" ")[0].partition("/") for one in now.services]
+        running = sum(count == wanted for count, _, wanted in counts)
+        yield (
+            "containers",
+            _OK if running == len(counts) else _WARNING,
+            f"{running} of {len(counts)} services run",
+        )
+    if now.costs:
+        is_known = now.costs.prices and not now.costs.trouble
+        line = cost_line(now.costs).removeprefix("costs ")
+        yield "costs", _OK if is_known else _WARNING, line.partition(";")[0] if is_known else line
+
+
+def _certificates(report: Report) -> Iterator[_Row]:
+    if issued := certificates(report.outputs, report.now.certificates):
+        states = {one.state(datetime.now(UTC)) for one in issued}
+        state = _FAILING if "expired" in states else _OK if states == {"good"} else _WARNING
+        ends = [
+            f"the first expires on {end:%Y-%m-%d}" for end in sorted(filter(None, (c.until for c in issued)))
+        ]
+        unseen = [f"{one.service} not seen" for one in issued if not one.until]
+        yield "certificates", state, "; ".join([*ends[:1], *unseen])
+
+
+def _comparison(report: Report) -> Iterator[_Row]:
+    found, checked = report.now.findings.values(), report.now.checked
+    latest = max((one.compared_at or 0 for one in found if len(one.compared) > 1), default=0)
+    if any(one.differences for one in found):
+        yield "consistency", _FAILING, "the members differ"
+    elif checked and checked.rows.whole:
+        yield (
+            "consistency",
+            _WARNING if checked.overdue else _OK,
+            f"rows were equal at {utc_time(checked.rows.whole)}",
+        )
+    elif latest:
+        yield "consistency", _OK, f"schemas were equal at {utc_time(latest)}"

@@ -1,0 +1,151 @@
+"""Lists what is wrong with a stack: each cause once, with its consequences and its advice. No I/O."""
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from client.server_findings import Fault, Remedy
+from services.agent_common.masking import printable
+from status import checks
+from status.cluster import faults
+from status.consequences import Failures, consequences, failures_of, without
+from status.faults import stack_faults
+from status.report import SWARM, Report
+from status.screen import paragraphs
+from status.services import VIEWS
+from tools.terminal.device import Text
+
+_LOST = "docs/runbooks/servers.md#a-server-is-lost"
+_NOT_CHECKED = "docs/runbooks/cluster.md#the-cluster-is-not-checked"
+_MEMBER_DOWN = "docs/runbooks/cluster.md#a-member-is-down-or-parked"
+#: The next command by the name in `problems`. None of them can lose data.
+_COMMANDS = {
+    "addresses": "doctor",
+    "backup": "backups",
+    "certificates": "up",
+    "clocks": "doctor",
+    "consistency": "check-consistency",
+    "loadBalancer": "doctor",
+    SWARM: "doctor",
+}
+EVERYTHING = "status --all"
+
+
+@dataclass(frozen=True)
+class Problem:
+    """details: lines with its consequences and the advice. command: the next one, without `galera-swarm`.
+
+    evidence: lines that are shown only if there is room.
+    """
+
+    cause: str
+    details: Sequence[str] = ()
+    command: str = EVERYTHING
+    evidence: Sequence[str] = ()
+
+
+@dataclass(frozen=True)
+class Assessment:
+    """problems: the gravest first; none if the stack is healthy. warnings: paragraphs.
+
+    rest: the report without the consequences. servers: those that a problem names.
+    """
+
+    problems: Sequence[Problem]
+    warnings: Sequence[str]
+    rest: Report
+    servers: Collection[str]
+
+
+def assess(report: Report) -> Assessment:
+    """Every problem of the report, each cause once."""
+    now = report.now
+    findings = [one for one in now.diagnosis.findings() if not one.is_warning] if now.diagnosis else []
+    failures = failures_of(report, findings)
+    rest = without(report, failures)
+    causes = [
+        *_silent_servers(report),
+        *(_of_server(one) for one in findings if one.stops_containers),
+        *_absent_members(failures),
+        *_stopped_services(failures),
+    ]
+    if causes and (results := "; ".join(consequences(report, rest, failures))):
+        line = f"As a result{f' of problems 1 to {len(causes)}' * (len(causes) > 1)}: {results}."
+        causes[-1] = replace(causes[-1], details=[line, *causes[-1].details])
+    others = {name: texts for name, texts in stack_faults(rest.now).items() if name != "servers"}
+    texts = list(paragraphs(rest, others))
+    problems = [
+        *causes,
+        *_others(rest, [one for one in texts if one.style == "red"]),
+        *(_of_server(one) for one in findings if not one.stops_containers),
+    ]
+    shown = [(view, rows) for view, rows in zip(VIEWS, rest.now.shown, strict=False) if rows]
+    warnings = [f"{view.title}: {text}" for view, rows in shown for text in view.warnings(rows)]
+    warnings += [*(one.strip("\n") for one in texts if one.style == "yellow"), *now.upkeep]
+    # The verdict agrees with the exit status.
+    if not report.problems:
+        problems, warnings = [], [*(one.cause for one in problems), *warnings]
+    elif not problems:
+        problems = [Problem(f"These checks fail: {', '.join(report.problems)}.")]
+    named = {*failures.servers, *(one.server for one in findings)}
+    return Assessment(problems, list(dict.fromkeys(warnings)), rest, named)
+
+
+def _silent_servers(report: Report) -> Iterator[Problem]:
+    """One problem for all, since they often share a cause, such as a network."""
+    now = report.now
+    if not (names := list(now.silent)):
+        return
+    ids = {host.get("nodeId") for host in report.outputs["access"]["hosts"] if host["hostname"] in names}
+    ready = [node for node in now.nodes if node.get("ID") in ids and node.get("Status") == "Ready"]
+    if len(ready) == len(names) and any(one.size == str(len(now.members)) for one in now.serving):
+        advice = "The swarm and the cluster are complete, so only SSH may be at fault."
+    else:
+        advice = f"Check power and network, then see {_LOST}"
+    subject = f"Server {names[0]} does" if len(names) == 1 else f"Servers {', '.join(names)} do"
+    first, *others = now.silent.values()
+    yield Problem(f"{subject} not answer.", [first, advice], "doctor", others)
+
+
+def _of_server(fault: Fault) -> Problem:
+    command = "up" if fault.remedy.is_repaired_by_up else "doctor"
+    return Problem(printable(f"{fault.server}: {fault.problem}."), [fault.fix], command)
+
+
+def _absent_members(failures: Failures) -> Iterator[Problem]:
+    for state in dict.fromkeys(one.state for one in failures.members):
+        same = [one for one in failures.members if one.state == state]
+        names = [one.member for one in same]
+        reasons = [f"{one.member}: {one.reason.text} ({one.reason.code})" for one in same if one.reason]
+        reasons += [failures.services[name] for name in names if name in failures.services]
+        logs = [(one.member, one.evidence[-3:]) for one in same if one.evidence]
+        yield Problem(
+            f"{', '.join(names)} {'is' if len(names) == 1 else 'are'} not Synced: {state}.",
+            [*reasons, f"See {_MEMBER_DOWN}"],
+            _command(reasons, f"logs {names[0]}"),
+            [line for name, log in logs for line in (f"{name} last logged:", *(f"  {one}" for one in log))],
+        )
+
+
+def _stopped_services(failures: Failures) -> Iterator[Problem]:
+    for name, text in failures.services.items():
+        if all(name != one.member for one in failures.members):
+            cause, stop, advice = text.partition(". ")
+            yield Problem(cause + stop.strip(), [advice], _command([advice], f"logs {name}"))
+
+
+def _others(rest: Report, texts: Sequence[Text]) -> Iterator[Problem]:
+    """What no failed server, member or service explains. All share the command for the gravest."""
+    command = next((_COMMANDS[name] for name in rest.problems if name in _COMMANDS), EVERYTHING)
+    if wrong := list(faults(rest.outputs.get("database", {}), rest.now.members)):
+        yield Problem(f"The members do not form the stack's one cluster: {', '.join(wrong)}.")
+    shown = zip(VIEWS, rest.now.shown, strict=False)
+    failing = [f"{v.title}: {v.brief(rest.outputs, rows)}" for v, rows in shown if rows and v.fails(rows)]
+    for text in (*texts, *failing):
+        cause, *details = text.strip("\n").split("\n")
+        yield Problem(cause, [line.removeprefix("  ") for line in details], _command([text], command))
+    if checks.lapse(rest.now.checked) and all(one.state == "Synced" for one in rest.now.members):
+        yield Problem("The members are not being compared.", [f"See {_NOT_CHECKED}"])
+
+
+def _command(advice: Sequence[str], otherwise: str) -> str:
+    return "up" if any(Remedy.UP.value in text for text in advice) else otherwise

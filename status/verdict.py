@@ -1,0 +1,79 @@
+"""The last lines of `status`, `up` and `doctor` in a terminal: writes, problems, and the next command."""
+
+from collections.abc import Sequence
+
+from status.cluster import by_cluster
+from status.live import StackNow
+from status.problems import EVERYTHING, Problem
+from status.report import Report
+from tools.terminal.device import Text
+from tools.terminal.fitting import Block
+from tools.terminal.layout import Part
+
+#: The ranks at which the causes, their details and their evidence get room on a screen.
+_CAUSES, _DETAILS, _EVIDENCE = 1, 3, 7
+
+
+def state(report: Report) -> list[Part]:
+    """How many members and servers work, and whether the database accepts writes."""
+    now = report.now
+    synced = sum(member.state == "Synced" for member in now.members)
+    counts = f"{synced} of {len(now.members)} members Synced, {len(now.answering)} servers reachable"
+    return [Text(f"stack {report.stack}: {counts}", "bold"), writes(now)]
+
+
+def writes(now: StackNow) -> Text:
+    """Whether the database accepts writes. It says so only on the evidence of a member."""
+    if not now.serving:
+        unknown = sum(one.state in ("unreachable", "no answer") for one in now.members)
+        if unknown == len(now.members):
+            return Text("It is unknown whether the database accepts writes: no member answers.", "red")
+        return Text(
+            f"The database does NOT accept writes{' on any member that answers' * bool(unknown)}.", "red"
+        )
+    if now.schema_change or (now.checked and now.checked.blockage):
+        return Text("The database does NOT accept writes: they are blocked.", "red")
+    if any(one.is_read_only for one in now.serving):
+        return Text(
+            "The database does NOT accept writes: it is read-only (docs/how-to/standby.md).", "yellow"
+        )
+    if len(clusters := by_cluster(now.serving)) > 1:
+        return Text(f"The database accepts writes in {len(clusters)} SEPARATE clusters.", "red")
+    tried = [one for one in now.probes if one.role != "reader" and one.source not in now.silent]
+    if tried and all(one.problem for one in tried):
+        return Text("The members accept writes, but NO address that was tried leads to them.", "red")
+    if now.checked and now.checked.blind:
+        return Text("The database should accept writes, but no test write confirms it.", "yellow")
+    return Text("The database accepts writes.", "green")
+
+
+def verdict(
+    stack: str, heading: Sequence[Part], problems: Sequence[Problem], warnings: int, *, otherwise: str = "sql"
+) -> list[Block]:
+    """The blocks that end a screen. heading: as from `state`. otherwise: the command without a problem."""
+    if not problems:
+        good = f"No problems, {warnings} warning{'s' * (warnings > 1)}." if warnings else "No problems."
+        return [Block([[*heading, f"{good} {next_command(stack, otherwise)}"]])]
+    ranked = [(_EVIDENCE, _listed(problems, len(problems), len(problems), evidence=True))]
+    ranked += [(_DETAILS, _listed(problems, len(problems), count)) for count in range(len(problems), 0, -1)]
+    ranked += [(_CAUSES, _listed(problems, count, 0)) for count in range(len(problems), 0, -1)]
+    listing = Block([form for _, form in ranked], [rank for rank, _ in ranked[:-1]])
+    return [Block([heading]), listing, Block([[next_command(stack, problems[0].command)]])]
+
+
+def next_command(stack: str, command: str) -> str:
+    """The line with the command to run next."""
+    return f"Next: galera-swarm {command} --stack {stack}"
+
+
+def _listed(problems: Sequence[Problem], shown: int, detailed: int, *, evidence: bool = False) -> list[Part]:
+    parts: list[Part] = []
+    for at, one in enumerate(problems[:shown]):
+        parts.append(Text(f"Problem{f' {at + 1}' * (len(problems) > 1)}: {one.cause}", "red"))
+        lines = [*one.details, *(one.evidence if evidence else ())] if at < detailed else []
+        parts += (f"  {line}" for line in lines)
+    if shown < len(problems):
+        parts.append(f"{len(problems) - shown} more: galera-swarm {EVERYTHING}")
+    elif any(one.details for one in problems[detailed:]):
+        parts.append(f"For details: galera-swarm {EVERYTHING}")
+    return parts

@@ -1,0 +1,66 @@
+"""Prints the status again and again. In a terminal it always fits the screen, and follows a resize."""
+
+import signal
+from datetime import datetime
+from time import sleep
+
+from client.stack import DeployedStack
+from status.report import Report, collect
+from status.show import rendered
+from tools.errors import ToolError
+from tools.terminal.device import Device, device_of
+from tools.terminal.wrapping import height_of, wrap
+
+WATCH_SECONDS = 3.0
+_CLEAR = "\033[2J\033[H"
+
+
+def watch(stack: DeployedStack) -> int:
+    """Refresh the screen until Ctrl-C. Raises ToolError if the first query fails."""
+    display = _Display()
+    before = signal.signal(signal.SIGWINCH, lambda *_: device_of().can_redraw and display.draw())
+    try:
+        while True:
+            try:
+                display.report, at, display.stale = collect(stack), datetime.now(), ""
+            except ToolError as exc:
+                if not display.report:
+                    raise
+                display.stale = f"Last updated at {at:%H:%M:%S}; refreshing has failed since: {exc.problem}\n"
+            display.draw()
+            sleep(WATCH_SECONDS)
+    except KeyboardInterrupt:
+        return 0
+    finally:
+        signal.signal(signal.SIGWINCH, before)
+
+
+class _Display:
+    """A query can take many seconds, so a resize draws the last report from the signal's handler."""
+
+    def __init__(self) -> None:
+        self.report: Report | None = None
+        self.stale = ""
+        self._is_drawing = False
+
+    def draw(self) -> None:
+        if not self.report or self._is_drawing:
+            return
+        self._is_drawing, drawn = True, None
+        while (device := device_of()) != drawn:  # it may be resized meanwhile
+            footer = f"{self.stale}{datetime.now():%H:%M:%S}, until Ctrl-C"
+            print(_CLEAR * device.can_redraw + frame(self.report, footer, device), flush=True)
+            drawn = device
+        self._is_drawing = False
+
+
+def frame(report: Report, footer: str, device: Device) -> str:
+    """One screen, which leaves a row for the cursor. If even the verdict is too long, its end is lost."""
+    if not device.is_terminal:
+        return f"{rendered(report, device)}\n{footer}"
+    last = wrap(footer, device.columns)[:2]
+    rows = device.rows - 1 - height_of(last, device.columns)
+    lines = rendered(report, device, rows=max(rows, 1)).splitlines()
+    while lines and height_of(lines, device.columns) > rows:
+        lines.pop()
+    return "\n".join([*lines, *last])
