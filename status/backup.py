@@ -127,7 +127,8 @@ def _title(health: Health) -> str:
 
 def _warnings(rows: Sequence[AgentNow]) -> list[str]:
     troubled = (one for one in summary(rows) if one.trouble and one.state not in ("late", "failed"))
-    return [f"{_title(one)}: {printable(one.trouble)}" for one in troubled]
+    first = ["the first has not finished"] * (summary(rows)[0].state == "none")
+    return [*first, *(f"{_title(one)}: {printable(one.trouble)}" for one in troubled)]
 
 
 VIEW = View(

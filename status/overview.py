@@ -30,7 +30,7 @@ def overview(report: Report, found: Assessment) -> list[Block]:
 
 def _members(report: Report) -> Block:
     database, members = report.outputs.get("database", {}), report.now.members
-    whole, absent = (member_table(database, some) for some in (members, []))
+    whole, absent = member_table(database, members), member_table(database, [])
     absent.rows = [row for row, one in zip(whole.rows, members, strict=True) if one.state != "Synced"]
     whole.whole = absent.whole = ""
     names = [f"{one.member} {one.state}" for one in members]

@@ -18,7 +18,7 @@ _CLEAR = "\033[2J\033[H"
 def watch(stack: DeployedStack) -> int:
     """Refresh the screen until Ctrl-C. Raises ToolError if the first query fails."""
     display = _Display()
-    before = signal.signal(signal.SIGWINCH, lambda *_: device_of().can_redraw and display.draw())
+    before = signal.signal(signal.SIGWINCH, lambda *_: display.draw() if device_of().can_redraw else None)
     try:
         while True:
             try:
