@@ -35,7 +35,7 @@ class Alertmanager:
     password: str = field(repr=False)
 
     def text(self, method: str, path: str, content: object = None) -> str:
-        """The answer to a request; `content` is sent as JSON."""
+        """Return the answer to a request; `content` is sent as JSON."""
         login = base64.b64encode(f"admin:{self.password}".encode()).decode()
         headers = {"Authorization": f"Basic {login}", "Content-Type": "application/json"}
         try:
@@ -56,13 +56,13 @@ class Alertmanager:
         return text
 
     def api(self, method: str, path: str, content: object = None) -> Any:
-        """A request to version 2 of its API."""
+        """Return a request to version 2 of its API."""
         return json.loads(self.text(method, f"/api/v2/{path}", content) or "null")
 
 
 @contextmanager
 def monitoring_server(outputs: Outputs) -> Iterator[Session]:
-    """A session to the server of a stack with monitoring. Raises SshError."""
+    """Yield a session to the server of a stack with monitoring. Raises SshError."""
     with connect(hosts(outputs)[outputs["monitoring"]["server"]].target(), deadline_seconds=10) as session:
         yield session
 
@@ -80,5 +80,5 @@ def server_time(server: Session) -> int:
 
 
 def timestamp(seconds: float) -> str:
-    """As the API takes it."""
+    """Format a time as the API takes it."""
     return datetime.fromtimestamp(seconds, UTC).isoformat()

@@ -33,18 +33,18 @@ class Incident:
 
     @property
     def path(self) -> str:
-        """Of the old data, inside the member's container."""
+        """Return the path of the old data inside the member's container."""
         return f"{KEPT_IN}/{self.time}/data"
 
     @property
     def whereabouts(self) -> str:
-        """Of the old data, in words."""
+        """Describe where the old data is."""
         known = {"kept": f"kept in {self.path}", "pending": "still in place", "deleted": "not kept"}
         return known.get(self.data, f"not kept: {self.data}")
 
     @property
     def summary(self) -> str:
-        """What happened to the member."""
+        """Return what happened to the member."""
         return "was voted out" if self.votes else "had data that may differ from the cluster's"
 
     def __str__(self) -> str:

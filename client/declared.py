@@ -28,7 +28,7 @@ class Declared:
     failure: str = ""
 
     def reduced(self, service: str) -> str:
-        """The advice for a service that was scaled down by hand."""
+        """Return the advice for a service that was scaled down by hand."""
         return (
             f"The service {service} was stopped or reduced. If a restore or a repair did that, finish it."
             f" Otherwise, on a manager: docker service scale {service}={self.services[service]}"
@@ -36,7 +36,7 @@ class Declared:
 
     @staticmethod
     def lost(database: str) -> str:
-        """The advice for a database that was dropped."""
+        """Return the advice for a database that was dropped."""
         return (
             f"the declared database {database} is missing. Restore it (docs/how-to/restore-table.md), or"
             " create it empty with `galera-swarm refresh` and `galera-swarm up`."
@@ -44,7 +44,7 @@ class Declared:
 
 
 def read_declared(stack: DeployedStack) -> Declared:
-    """From the stack's state."""
+    """Read the declared objects from the stack's state."""
     stored = stored_resources(stack.environment.get("PULUMI_BACKEND_URL"), stack.name)
     try:
         return declared_in(stored or stack.resources())
@@ -54,38 +54,49 @@ def read_declared(stack: DeployedStack) -> Declared:
 
 def declared_in(resources: Sequence[Mapping[str, Any]]) -> Declared:
     """A refresh drops what is missing from the state, but leaves a service's component and the outputs."""
-    found, parents = Declared(), {one.get("parent") for one in resources if one["type"].startswith("docker:")}
-    for one in (one for one in resources if not one.get("delete")):
-        inputs: Any = one.get("inputs")
-        match one["type"], inputs:
+    found, parents = (
+        Declared(),
+        {resource.get("parent") for resource in resources if resource["type"].startswith("docker:")},
+    )
+    for resource in (resource for resource in resources if not resource.get("delete")):
+        inputs: Any = resource.get("inputs")
+        match resource["type"], inputs:
             case "docker:index/service:Service", {"name": str(name)}:
                 replicas = ((inputs.get("mode") or {}).get("replicated") or {}).get("replicas")
                 found.services[name] = int(replicas) if isinstance(replicas, int | float) else 0
-                found.definitions[name] = one.get("outputs") or {}
-                found.urns.setdefault(name, []).append(one["urn"])
+                found.definitions[name] = resource.get("outputs") or {}
+                found.urns.setdefault(name, []).append(resource["urn"])
             case "pulumi-python:dynamic/swarm:TaskCount", {"service": str(name)}:
-                found.urns.setdefault(name, []).append(one["urn"])
-            case "galera-swarm:swarm:Service", _ if one["urn"] not in parents:
-                found.services[one["urn"].rpartition("::")[2]] = 0
+                found.urns.setdefault(name, []).append(resource["urn"])
+            case "galera-swarm:swarm:Service", _ if resource["urn"] not in parents:
+                found.services[resource["urn"].rpartition("::")[2]] = 0
             case "pulumi-python:dynamic/galera:DatabaseUser", {"user": str(user), "host": host}:
                 found.users[f"{user}@{host}"] = grants.declared(inputs.get("grants") or ())
-                found.urns[f"{user}@{host}"] = [one["urn"]]
+                found.urns[f"{user}@{host}"] = [resource["urn"]]
             case "pulumi-python:dynamic/galera:Database", {"database": str(name)}:
                 found.databases.append(name)
                 found.recorded_databases.append(name)
             case "pulumi:pulumi:Stack", _:
-                for name in (one.get("outputs") or {}).get("databaseUserPasswords") or ():
+                for name in (resource.get("outputs") or {}).get("databaseUserPasswords") or ():
                     if "@" in name:
                         found.users.setdefault(name, {})
-                if "monitoring" in (one.get("outputs") or {}):
+                if "monitoring" in (resource.get("outputs") or {}):
                     found.users.setdefault(f"{MONITORING_USER}@%", {})
-    for kept in (one.get("outputs") or {} for one in resources if one["type"].startswith("galera-swarm:")):
+    for kept in (
+        resource.get("outputs") or {}
+        for resource in resources
+        if resource["type"].startswith("galera-swarm:")
+    ):
         found.users.update(
             {name: grants.declared(has) for name, has in kept.get("declaredUsers", {}).items()}
         )
         found.databases.extend(sorted({*kept.get("declaredDatabases", ())} - {*found.databases}))
     # The number in such a service's spec is stale.
-    seats = [one["inputs"]["service"] for one in resources if one["type"].endswith("/galera:MemberSeat")]
+    seats = [
+        resource["inputs"]["service"]
+        for resource in resources
+        if resource["type"].endswith("/galera:MemberSeat")
+    ]
     for name in seats:
         found.services[name] = seats.count(name)
     return found

@@ -8,7 +8,7 @@ from tools.errors import ToolError
 
 
 def pulumi(environment: Mapping[str, str], *words: str, stdin: str | None = None) -> str:
-    """The output of `pulumi WORDS`. Raises ToolError with Pulumi's message when it fails."""
+    """Return the output of `pulumi WORDS`. Raises ToolError with Pulumi's message when it fails."""
     try:
         done = subprocess.run(
             ["pulumi", "--non-interactive", "--color", "never", *words],

@@ -25,19 +25,19 @@ class Readiness:
 
 
 def fragile(outputs: Outputs) -> dict[str, list[str]]:
-    """For each server, the services that stop working without it even when all else is healthy.
+    """Return, for each server, the services that stop working without it even when all else is healthy.
 
     Galera members and Aerospike nodes that stop gracefully leave their cluster, so one other is enough.
     """
     servers = hosts(outputs)
     voters = {
         "the swarm": outputs["swarm"]["managers"],
-        "etcd": [one["server"] for one in outputs.get("etcd", {}).get("members", ())],
+        "etcd": [member["server"] for member in outputs.get("etcd", {}).get("members", ())],
         "Consul": outputs.get("consul", {}).get("servers", []),
     }
     carriers = {
         "the database": [name for name, host in servers.items() if host.members],
-        "Aerospike": [one["server"] for one in outputs.get("aerospike", {}).get("nodes", ())],
+        "Aerospike": [node["server"] for node in outputs.get("aerospike", {}).get("nodes", ())],
     }
     return {
         name: [service for service, names in carriers.items() if names == [name]]
@@ -47,5 +47,5 @@ def fragile(outputs: Outputs) -> dict[str, list[str]]:
 
 
 def irreplaceable(outputs: Outputs, server: str) -> list[str]:
-    """What the other servers could not give back to this one if it became a fresh node."""
-    return [one for one in fragile(outputs)[server] if one in ("the swarm", "the database")]
+    """Return what the other servers could not give back to this one if it became a fresh node."""
+    return [part for part in fragile(outputs)[server] if part in ("the swarm", "the database")]

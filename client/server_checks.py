@@ -21,7 +21,7 @@ class Check:
 
     @property
     def stops_containers(self) -> bool:
-        """Whether its finding explains why members, services and addresses on that server fail."""
+        """Return whether its finding explains why members, services and addresses on that server fail."""
         return self.severity is _BROKEN or self.find in (host.missing_chains, host.no_forwarding)
 
 

@@ -19,14 +19,16 @@ class Clock(NamedTuple):
 
 
 def skew(clocks: Sequence[Clock]) -> Iterator[str]:
-    """A fault if the servers disagree, whatever this machine's clock shows."""
-    if any(one.ahead - other.ahead > TOLERANCE for one in clocks for other in clocks):
+    """Yield a fault if the servers disagree, whatever this machine's clock shows."""
+    if any(clock.ahead - other.ahead > TOLERANCE for clock in clocks for other in clocks):
         yield f"The servers' clocks differ. {_described(clocks)}"
 
 
 def common_offset(clocks: Sequence[Clock]) -> Iterator[str]:
-    """Only a warning, since this machine's clock may be the wrong one."""
-    if not any(skew(clocks)) and any(abs(one.ahead) > TOLERANCE for one in clocks):
+    """Warn of an offset that all servers share. It is no fault, since this machine's clock may be the wrong
+    one.
+    """
+    if not any(skew(clocks)) and any(abs(clock.ahead) > TOLERANCE for clock in clocks):
         yield f"A clock is wrong, here or on every server. {_described(clocks)}"
 
 

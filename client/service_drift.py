@@ -27,7 +27,7 @@ _PARTS: Mapping[str, tuple[str, str, tuple[str, ...]]] = {
 
 
 def changed_parts(service: Mapping[str, Any], recorded: Mapping[str, Any]) -> list[str]:
-    """service: from `docker service inspect`. recorded: the outputs of its resource."""
+    """Compare a `service` from `docker service inspect` with the `recorded` outputs of its resource."""
     # A rollback drops the previous spec, and leaves an update status.
     if not recorded or not (service.get("PreviousSpec") or service.get("UpdateStatus")):
         return []
@@ -41,11 +41,11 @@ def changed_parts(service: Mapping[str, Any], recorded: Mapping[str, Any]) -> li
 
 
 def _at(value: Any, path: Iterable[str]) -> Any:
-    """The value at a path, whatever the case of its keys; or the secret that contains it."""
+    """Return the value at a path, whatever the case of its keys; or the secret that contains it."""
     for name in path:
         if not isinstance(value, Mapping) or "ciphertext" in value:
             break
-        value = next((one for key, one in value.items() if key.lower() in name.lower().split("|")), None)
+        value = next((item for key, item in value.items() if key.lower() in name.lower().split("|")), None)
     return value
 
 
@@ -58,7 +58,7 @@ def _comparable(value: Any, fields: tuple[str, ...]) -> object:
     if isinstance(value, Mapping):
         value = [f"{name}={text or ''}" for name, text in value.items()]
     if isinstance(value, list) and fields:
-        value = {tuple(_at(one, [name]) or None for name in fields) for one in value}
+        value = {tuple(_at(item, [name]) or None for name in fields) for item in value}
     elif isinstance(value, list):
-        value = {one for one in value if one and one.partition("=")[1:] != ("=", "")}
+        value = {item for item in value if item and item.partition("=")[1:] != ("=", "")}
     return value or None

@@ -30,7 +30,7 @@ class DeployedStack:
     environment: Mapping[str, str] = field(default_factory=lambda: os.environ, repr=False)
 
     def all_outputs(self, *, show_secrets: bool = False) -> dict[str, Any]:
-        """Every output as JSON; empty when the stack does not exist."""
+        """Return every output as JSON; empty when the stack does not exist."""
         backend = self.environment.get("PULUMI_BACKEND_URL")
         if not show_secrets and (stored := stored_outputs(backend, self.name)) is not None:
             return stored
@@ -42,14 +42,17 @@ class DeployedStack:
             raise
 
     def outputs(self, *, show_secrets: bool = False) -> Outputs:
-        """The outputs, by default without secrets. Raises ToolError when nothing is deployed."""
+        """Return the outputs, by default without secrets. Raises ToolError when nothing is deployed."""
         found = self.all_outputs(show_secrets=show_secrets)
         if "access" not in found:
             raise NotDeployedError(self.name)
         return cast("Outputs", found)
 
     def config(self, options: Sequence[str] = ()) -> dict[str, Any]:
-        """The sections of the configuration by name, decrypted. `options` are passed to `pulumi config`."""
+        """Return the sections of the configuration by name, decrypted.
+
+        `options` are passed to `pulumi config`.
+        """
         entries = self._json("config", "--json", "--show-secrets", *options)
         texts = {key: str(entry.get("value") or "") for key, entry in entries.items()}
         return {
@@ -59,7 +62,7 @@ class DeployedStack:
         }
 
     def resources(self, *, show_secrets: bool = False) -> list[dict[str, Any]]:
-        """The resources of the state, in the form of `pulumi stack export`."""
+        """Return the resources of the state, in the form of `pulumi stack export`."""
         exported = self._json("stack", "export", *["--show-secrets"] * show_secrets)
         return list((exported.get("deployment") or {}).get("resources") or [])
 

@@ -12,25 +12,25 @@ _SECRET = ("4dabf18193072939515e22adb298388d", "1b47061264138c4ac30d75fd1eb44270
 
 
 def state_directory(backend: str | None) -> Path | None:
-    """The directory of a `file://` backend; none for any other."""
+    """Return the directory of a `file://` backend; none for any other."""
     if backend is None or not backend.startswith("file://"):
         return None
     return Path(backend.removeprefix("file://").split("?")[0]).expanduser() / ".pulumi"
 
 
 def checkpoint_file(directory: Path, stack: str) -> Path | None:
-    """The file that holds a stack's state, if the stack exists."""
+    """Return the file that holds a stack's state, if the stack exists."""
     file = directory / "stacks" / PROJECT / f"{stack}.json"
     return file if file.exists() else None
 
 
 def latest(checkpoint: Mapping[str, Any]) -> dict[str, Any]:
-    """The deployment in the file of a stack's state."""
+    """Return the deployment in the file of a stack's state."""
     return (checkpoint.get("checkpoint") or {}).get("latest") or {}
 
 
 def stored_resources(backend: str | None, stack: str) -> list[dict[str, Any]] | None:
-    """The resources, with their secrets masked; None where only Pulumi can tell."""
+    """Return the resources, with their secrets masked; None where only Pulumi can tell."""
     # Another parameter, such as `prefix`, may move the state.
     is_plain = (backend or "").partition("?")[2] in ("", "metadata=skip")
     directory = state_directory(backend) if is_plain else None
@@ -43,10 +43,14 @@ def stored_resources(backend: str | None, stack: str) -> list[dict[str, Any]] | 
 
 
 def stored_outputs(backend: str | None, stack: str) -> dict[str, Any] | None:
-    """What `pulumi stack output --json` prints; None where only Pulumi can tell."""
+    """Return what `pulumi stack output --json` prints; None where only Pulumi can tell."""
     resources = stored_resources(backend, stack) or ()
-    roots = (one for one in resources if one["type"] == "pulumi:pulumi:Stack" and not one.get("parent"))
-    return next((one.get("outputs") or {} for one in roots), None)
+    roots = (
+        resource
+        for resource in resources
+        if resource["type"] == "pulumi:pulumi:Stack" and not resource.get("parent")
+    )
+    return next((root.get("outputs") or {} for root in roots), None)
 
 
 def _masked(value: dict[str, Any]) -> object:

@@ -85,7 +85,7 @@ def test_outputs_of_the_first_release_name_one_member_for_each_server():
 )
 def test_the_writer(answers, writer):
     parsed = [Answer(failure="silent") if text is None else parse_answer(VIEW + text) for text in answers]
-    assert writer_of({f"galera-{n}": one for n, one in enumerate(parsed, 1)}) == writer
+    assert writer_of({f"galera-{n}": status for n, status in enumerate(parsed, 1)}) == writer
 
 
 @pytest.mark.parametrize(

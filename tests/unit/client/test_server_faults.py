@@ -37,7 +37,7 @@ def first_is(state: str, node_id: str = "", **more) -> dict[str, Survey]:
 
 
 def remedies(seen, outputs=OUTPUTS) -> dict[str, Remedy]:
-    return {one.server: one.remedy for one in Diagnosis(outputs, seen).faults()}
+    return {fault.server: fault.remedy for fault in Diagnosis(outputs, seen).faults()}
 
 
 @pytest.mark.parametrize(
@@ -67,7 +67,7 @@ def test_the_remedy(seen, remedy) -> None:
 
 def test_rejoin_is_not_advised_where_it_would_refuse() -> None:
     assert remedies(surveys() | {"a": STOPPED, "b": STOPPED}) == dict.fromkeys("ab", Remedy.BY_HAND)
-    one_member = OUTPUTS | {"access": {"hosts": [HOSTS[0], *(one | {"member": None} for one in HOSTS[1:])]}}
+    one_member = OUTPUTS | {"access": {"hosts": [HOSTS[0], *(host | {"member": None} for host in HOSTS[1:])]}}
     assert remedies(surveys() | {"a": STOPPED}, one_member) == {"a": Remedy.BY_HAND}
 
 
@@ -88,7 +88,7 @@ def test_rejoin_is_not_advised_where_it_would_refuse() -> None:
 )
 def test_which_tasks_are_the_servers_fault(state, errors, remedy) -> None:
     row = {"Name": "id.1", "Node": "A", "CurrentState": state, "DesiredState": "Running"}
-    tasks = [*stuck_tasks([row | {"Error": one and f'"{one}"'} for one in errors], {"id": "galera-1"})]
+    tasks = [*stuck_tasks([row | {"Error": error and f'"{error}"'} for error in errors], {"id": "galera-1"})]
     assert remedies(surveys(tasks)) == ({"a": remedy} if remedy else {})
 
 
@@ -98,4 +98,4 @@ def test_a_copied_swarm_directory_does_not_claim_another_servers_node() -> None:
 
 def test_a_manager_whose_join_was_interrupted_is_known_by_its_address() -> None:
     seen = surveys(node_id="X", labels={}) | {"a": STOPPED}
-    assert [one.node_id for one in Diagnosis(OUTPUTS, seen).nodes_of("a")] == ["X"]
+    assert [node.node_id for node in Diagnosis(OUTPUTS, seen).nodes_of("a")] == ["X"]
