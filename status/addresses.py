@@ -33,14 +33,21 @@ class Probe:
 
 
 def planned_probes(outputs: Outputs) -> list[Probe]:
-    """Each server's addresses from the next server. The virtual IP from two, since one may hold it."""
+    """Return the probes of each server's addresses, which run on the next server.
+
+    The virtual IP from two, since one may hold it.
+    """
     servers, balancer = hosts(outputs), outputs.get("loadBalancer", {})
     homes = {member: name for name, host in servers.items() for member in host.members}
     ports = {"writer": balancer.get("writer", []), "reader": balancer.get("reader", [])}
-    found = [(role, one["host"], one["port"], one["server"]) for role in ports for one in ports[role]] or [
-        (one["member"], one["host"], one["port"], homes[one["member"]])
-        for one in outputs.get("database", {}).get("endpoints", ())
-        if one["member"] in homes
+    found = [
+        (role, endpoint["host"], endpoint["port"], endpoint["server"])
+        for role in ports
+        for endpoint in ports[role]
+    ] or [
+        (endpoint["member"], endpoint["host"], endpoint["port"], homes[endpoint["member"]])
+        for endpoint in outputs.get("database", {}).get("endpoints", ())
+        if endpoint["member"] in homes
     ]
     ring = list(dict.fromkeys(server for *_, server in found))
     ring = ring if len(ring) > 1 else list(dict.fromkeys([*ring, *servers]))
@@ -55,13 +62,13 @@ def planned_probes(outputs: Outputs) -> list[Probe]:
 
 
 def run_probes(session: Session, probes: Sequence[Probe]) -> tuple[Probe, ...]:
-    """All at once, on their source. Raises SshError."""
-    calls = "".join(f"probe {shlex.join(one.address.rsplit(':', 1))} &\n" for one in probes)
+    """Run all probes at once, on their source. Raises SshError."""
+    calls = "".join(f"probe {shlex.join(probe.address.rsplit(':', 1))} &\n" for probe in probes)
     done = session.run(f"bash -c {shlex.quote(f'{_PROBE}{calls}wait')}", timeout_seconds=3 * SECONDS)
     output = dict(line.partition(" ")[::2] for line in done.stdout.splitlines())
     return tuple(
-        replace(one, problem=_problem(output[one.address])) if one.address in output else one
-        for one in probes
+        replace(probe, problem=_problem(output[probe.address])) if probe.address in output else probe
+        for probe in probes
     )
 
 

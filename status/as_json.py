@@ -18,9 +18,12 @@ FORMAT = 1
 
 
 def as_json(report: Report) -> dict[str, Any]:
-    """The whole document."""
+    """Return the whole document."""
     now, database = report.now, report.outputs.get("database", {})
-    endpoints = {one["member"]: f"{one['host']}:{int(one['port'])}" for one in database.get("endpoints", ())}
+    endpoints = {
+        endpoint["member"]: f"{endpoint['host']}:{int(endpoint['port'])}"
+        for endpoint in database.get("endpoints", ())
+    }
     shown = zip(VIEWS, now.shown, strict=False)
     return {
         "format": FORMAT,
@@ -35,35 +38,35 @@ def as_json(report: Report) -> dict[str, Any]:
             "readOnly": now.is_read_only,
             "errors": list(faults(database, now.members)),
         },
-        "members": [_member(one, endpoints.get(one.member)) for one in now.members],
+        "members": [_member(member, endpoints.get(member.member)) for member in now.members],
         "consistency": consistency_json(now.findings),
         "checks": checks_json(now.checked),
         "schemaChange": now.schema_change and asdict(now.schema_change),
         "servers": [
             {
-                "name": one["hostname"],
-                "publicIp": one.get("publicIp") or None,
-                "privateIp": one["privateIp"],
-                "reachable": one["hostname"] in now.answering,
+                "name": server["hostname"],
+                "publicIp": server.get("publicIp") or None,
+                "privateIp": server["privateIp"],
+                "reachable": server["hostname"] in now.answering,
             }
-            for one in report.outputs.get("servers", ())
+            for server in report.outputs.get("servers", ())
         ],
         "services": [
-            {"name": one.get("Name"), "replicas": one.get("Replicas"), "image": one.get("Image")}
-            for one in now.services
+            {"name": service.get("Name"), "replicas": service.get("Replicas"), "image": service.get("Image")}
+            for service in now.services
         ],
         "certificates": [
             {
-                "name": one.service,
-                "state": one.state(datetime.now(UTC)),
-                "expires": one.until and one.until.isoformat(),
+                "name": certificate.service,
+                "state": certificate.state(datetime.now(UTC)),
+                "expires": certificate.until and certificate.until.isoformat(),
             }
-            for one in certificates(report.outputs, now.certificates)
+            for certificate in certificates(report.outputs, now.certificates)
         ],
         "warnings": [
             *now.problems,
             *now.upkeep,
-            *dict.fromkeys(text for one in now.members for text in table_warnings(one.tables)),
+            *dict.fromkeys(text for member in now.members for text in table_warnings(member.tables)),
         ],
         **{view.name: view.as_json(rows) for view, rows in shown if rows and view.as_json},
     }

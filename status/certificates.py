@@ -43,11 +43,11 @@ class CertificatesNow:
     renew_days: int
 
     def days_left(self, now: datetime) -> int | None:
-        """Whole days, negative once it has expired."""
+        """Return the whole days, negative once it has expired."""
         return None if self.until is None else (self.until - now) // timedelta(days=1)
 
     def state(self, now: datetime) -> str:
-        """ "good", "renewal due", "expired" or "not seen"."""
+        """Return "good", "renewal due", "expired" or "not seen"."""
         if self.until is None:
             return "not seen"
         if self.until <= now:
@@ -56,23 +56,23 @@ class CertificatesNow:
 
 
 def tls_endpoints(outputs: Outputs) -> dict[str, list[TlsEndpoint]]:
-    """By server: the endpoints at which its services present a certificate."""
+    """Return, by server, the endpoints at which its services present a certificate."""
     endpoints: dict[str, list[TlsEndpoint]] = {}
     for view in VIEWS:
         for server, endpoint in view.tls_endpoints(outputs):
             endpoints.setdefault(server, []).append(endpoint)
     if _members_use_stack_ca(outputs):
         hosts = outputs.get("access", {}).get("hosts", ())
-        servers = {one["member"]: host["hostname"] for host in hosts for one in host.get("members", ())}
-        for one in outputs["database"]["endpoints"]:
-            if one["member"] in servers:
-                endpoint = (_DATABASE, one["host"], int(one["port"]))
-                endpoints.setdefault(servers[one["member"]], []).append(endpoint)
+        servers = {member["member"]: host["hostname"] for host in hosts for member in host.get("members", ())}
+        for entry in outputs["database"]["endpoints"]:
+            if entry["member"] in servers:
+                endpoint = (_DATABASE, entry["host"], int(entry["port"]))
+                endpoints.setdefault(servers[entry["member"]], []).append(endpoint)
     return endpoints
 
 
 def _members_use_stack_ca(outputs: Outputs) -> bool:
-    """Whether the members present a certificate that `up` renews."""
+    """Return whether the members present a certificate that `up` renews."""
     database = outputs.get("database", {})
     return "authority" in database and not database.get("ownCertificate")
 
@@ -92,11 +92,17 @@ def ask_certificates(
 
 
 def certificates(outputs: Outputs, shown: Sequence[ShownNow]) -> list[CertificatesNow]:
-    """One entry for each service that presents a certificate, one for etcd's clients and one for the CA."""
+    """Return one entry for each service that presents a certificate, one for etcd's clients and one for the
+    CA.
+    """
     found = []
-    for service in dict.fromkeys(one.service for one in shown):
-        of_service = [one for one in shown if one.service == service]
-        known = [(one.until, one.server) for one in of_service if one.until is not None]
+    for service in dict.fromkeys(certificate.service for certificate in shown):
+        of_service = [certificate for certificate in shown if certificate.service == service]
+        known = [
+            (certificate.until, certificate.server)
+            for certificate in of_service
+            if certificate.until is not None
+        ]
         until, whose = min(known) if known else (None, "-")
         seen = f"{len(known)} of {len(of_service)} servers"
         found.append(_entry(service, whose, seen, until, CertificateArgs.renew_days))
@@ -115,19 +121,19 @@ def certificates(outputs: Outputs, shown: Sequence[ShownNow]) -> list[Certificat
 
 
 def _authority(outputs: Outputs) -> str:
-    """The stack's CA certificate, or "" if no service uses it."""
+    """Return the stack's CA certificate, or "" if no service uses it."""
     found = (
-        one["authority"]
-        for name, one in outputs.items()
-        if isinstance(one, Mapping)
-        and one.get("authority")
+        section["authority"]
+        for name, section in outputs.items()
+        if isinstance(section, Mapping)
+        and section.get("authority")
         and (name != _DATABASE or _members_use_stack_ca(outputs))
     )
     return str(next(found, ""))
 
 
 def succession(outputs: Outputs) -> Iterator[Text]:
-    """During a CA rotation: what clients need before the next step."""
+    """Yield what clients need before the next step of a CA rotation."""
     signing_ca, other_ca = parted(_authority(outputs))
     if not other_ca:
         return
@@ -150,7 +156,7 @@ def _entry(service: str, whose: str, seen: str, until: datetime | None, days: in
 
 
 def certificate_table(found: Sequence[CertificatesNow]) -> Table:
-    """A table with one row for each entry of `certificates`."""
+    """Return a table with one row for each entry of `certificates`."""
     table = Table(
         "CERTIFICATES",
         "STATE",
@@ -161,24 +167,24 @@ def certificate_table(found: Sequence[CertificatesNow]) -> Table:
         optional=("DAYS LEFT", "FIRST TO EXPIRE", "SEEN"),
     )
     now = datetime.now(UTC)
-    for one in found:
-        state, days = one.state(now), one.days_left(now)
+    for certificate in found:
+        state, days = certificate.state(now), certificate.days_left(now)
         table.add_row(
-            one.service,
+            certificate.service,
             Text(state, style=_STYLES.get(state, "")),
             "-" if days is None else str(days),
-            one.whose,
-            one.until.strftime("%Y-%m-%d") if one.until else "-",
-            one.seen,
+            certificate.whose,
+            certificate.until.strftime("%Y-%m-%d") if certificate.until else "-",
+            certificate.seen,
         )
     return table
 
 
 def certificate_trouble(found: Sequence[CertificatesNow]) -> Iterator[Text]:
-    """The remedy for certificates that are expired or due for renewal."""
+    """Yield the remedy for certificates that are expired or due for renewal."""
     now = datetime.now(UTC)
     for state, problem in _TROUBLE.items():
-        services = [one.service for one in found if one.state(now) == state]
+        services = [certificate.service for certificate in found if certificate.state(now) == state]
         if services:
             yield Text(
                 (f"\n{problem}: {', '.join(services)}; `galera-swarm up` renews them"), style=_STYLES[state]

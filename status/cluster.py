@@ -10,13 +10,13 @@ _NULL_UUID = "00000000-0000-0000-0000-000000000000"
 
 
 def is_whole(database: Database, members: Sequence[MemberNow]) -> bool:
-    """Whether there are members, and all are Synced in one Primary component of the recorded cluster."""
+    """Return whether members exist and all are Synced in one Primary component of the recorded cluster."""
     synced = all(member.state == "Synced" for member in members)
     return bool(members) and synced and not list(faults(database, members))
 
 
 def faults(database: Database, members: Sequence[MemberNow]) -> Iterator[str]:
-    """What is wrong with the cluster, beside members that are not Synced."""
+    """Yield what is wrong with the cluster, beside members that are not Synced."""
     if not members:
         yield "no member is known"
     synced = [member for member in members if member.state == "Synced"]
@@ -37,7 +37,7 @@ def faults(database: Database, members: Sequence[MemberNow]) -> Iterator[str]:
 
 
 def by_cluster(members: Sequence[MemberNow]) -> dict[str, list[str]]:
-    """The members of each cluster by its UUID, without those that report none."""
+    """Return the members of each cluster by its UUID, without those that report none."""
     clusters: dict[str, list[str]] = {}
     for member in members:
         if _has_uuid(member):
@@ -46,7 +46,10 @@ def by_cluster(members: Sequence[MemberNow]) -> dict[str, list[str]]:
 
 
 def _too_small(synced: Sequence[MemberNow]) -> Iterator[str]:
-    """Members whose component is smaller than the number of Synced ones. It may be larger, while scaling."""
+    """Report members whose component is smaller than the number of Synced ones.
+
+    It may be larger, while scaling.
+    """
     for member in synced:
         size = int(member.size) if member.size.isdigit() else 0
         if size < len(synced):

@@ -14,21 +14,26 @@ _PRIVILEGED = ("view ", "trigger ", "event ", "account ")
 
 
 def suspects(found: Mapping[str, Findings]) -> list[str]:
-    """The differing objects through which an account may have gained privileges."""
-    differing = [difference.object for one in found.values() for difference in one.differences]
+    """Return the differing objects through which an account may have gained privileges."""
+    differing = [difference.object for findings in found.values() for difference in findings.differences]
     return [name for name in differing if name.startswith(_PRIVILEGED)]
 
 
 def problems(found: Mapping[str, Findings]) -> list[str]:
-    """For the first line of the screen. `found` is by member."""
-    differ = ["the members differ"] if any(one.differences for one in found.values()) else []
-    voted = [f"{name} {new.summary}" for name, one in found.items() for new in one.incidents if new.is_new]
+    """Return the problems for the first line of the screen. `found` is by member."""
+    differ = ["the members differ"] if any(findings.differences for findings in found.values()) else []
+    voted = [
+        f"{name} {new.summary}"
+        for name, findings in found.items()
+        for new in findings.incidents
+        if new.is_new
+    ]
     security = ["an account may have gained privileges"] if suspects(found) else []
     return [*differ, *security, *dict.fromkeys(voted)]
 
 
 def paragraphs(found: Mapping[str, Findings], stack: str) -> Iterator[Text]:
-    """The last comparison, then what needs the operator."""
+    """Yield the last comparison, then what needs the operator."""
     for member, findings in found.items():
         if findings.differences:
             yield Text("\n".join(_differences(findings, stack)), style="red")
@@ -60,8 +65,8 @@ def _security(names: list[str], stack: str) -> Iterator[str]:
 
 def _differences(findings: Findings, stack: str) -> Iterator[str]:
     yield f"\nThe members differ (compared at {utc_time(findings.compared_at or 0)}):"
-    for one in findings.differences[:_SHOWN]:
-        yield f"  {printable(one.object)}: on {', '.join(one.members)}"
+    for difference in findings.differences[:_SHOWN]:
+        yield f"  {printable(difference.object)}: on {', '.join(difference.members)}"
     if len(findings.differences) > _SHOWN:
         more = len(findings.differences) - _SHOWN
         yield f"  and {more} more; to list them: galera-swarm status --json --stack {stack}"
@@ -79,25 +84,25 @@ def _voted_out(member: str, incident: Incident, stack: str) -> Iterator[str]:
 
 
 def iso_time(seconds: float) -> str | None:
-    """For JSON; None for never."""
+    """Format a time for JSON; None stands for never."""
     return datetime.fromtimestamp(int(seconds), UTC).isoformat() if seconds else None
 
 
 def utc_time(seconds: float) -> str:
-    """For the screen."""
+    """Format a time for the screen."""
     return f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%d %H:%M:%S} UTC"
 
 
 def consistency_json(found: Mapping[str, Findings]) -> dict[str, Any]:
-    """The key `consistency` of `status --json`."""
-    latest = max((one.compared_at or 0 for one in found.values()), default=0)
+    """Return the key `consistency` of `status --json`."""
+    latest = max((findings.compared_at or 0 for findings in found.values()), default=0)
     return {
         "compared": iso_time(latest),
-        "problem": next((one.failure for one in found.values() if one.failure), None),
+        "problem": next((findings.failure for findings in found.values() if findings.failure), None),
         "differences": [
             {"object": difference.object, "members": list(difference.members)}
-            for one in found.values()
-            for difference in one.differences
+            for findings in found.values()
+            for difference in findings.differences
         ],
         "votedOut": [
             {
@@ -107,8 +112,8 @@ def consistency_json(found: Mapping[str, Findings]) -> dict[str, Any]:
                 "votes": incident.votes or None,
                 "oldData": incident.path if incident.data == "kept" else None,
             }
-            for member, one in found.items()
-            for incident in one.incidents
+            for member, findings in found.items()
+            for incident in findings.incidents
             if incident.is_new
         ],
     }

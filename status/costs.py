@@ -35,7 +35,7 @@ class CostsNow:
     trouble: str = ""
 
     def monthly(self, server: str) -> str:
-        """What one server costs in a month."""
+        """Return what one server costs in a month."""
         return f"{self.prices[server].monthly:.2f}" if server in self.prices else "-"
 
 
@@ -63,7 +63,7 @@ def ask_costs(cloud: Mapping[str, Any] | str, outputs: Outputs) -> CostsNow | No
     return CostsNow(
         prices={name: price for name, price in found.items() if price is not None},
         invoiced=sum(
-            (Decimal(str(one.get("nextInvoiceTotalRecurringAmount") or 0)) for one in items), Decimal(0)
+            (Decimal(str(item.get("nextInvoiceTotalRecurringAmount") or 0)) for item in items), Decimal(0)
         ),
         maximum=maximum,
         trouble="; ".join(troubles),
@@ -87,7 +87,7 @@ def _guests(cloud: Mapping[str, Any], ids: list[int]) -> dict[int, Mapping[str, 
 
 
 def cost_line(costs: CostsNow) -> str:
-    """What all servers cost together."""
+    """Return what all servers cost together."""
     if not costs.prices:
         return f"costs are not known: {costs.trouble}"
     sum_ = total(costs.prices.values())

@@ -24,20 +24,25 @@ class Watch:
         self._complete: set[str] = set()
 
     def readiness(self, out: str | None) -> Readiness:
-        """out: a server that is drained already, and so is not expected to serve."""
+        """Judge the stack's readiness. `out` is a server that is drained already, and so is not expected to
+        serve.
+        """
         return self.judge(ask_stack(self._outputs), out)
 
     def without(self, server: str) -> Sequence[str]:
-        """What is wrong with the other servers. The server itself is not asked, since it may hang."""
+        """Return what is wrong with the other servers. The server itself is not asked, since it may hang."""
         access = self._outputs["access"]
-        others = [one for one in access["hosts"] if one["hostname"] != server]
+        others = [host for host in access["hosts"] if host["hostname"] != server]
         now = ask_stack({**self._outputs, "access": {**access, "hosts": others}})
-        names = {one.get("nodeId") or one["hostname"] for one in others}
-        nodes = tuple(one for one in now.nodes if names & {one["ID"], one["Hostname"]})
+        names = {host.get("nodeId") or host["hostname"] for host in others}
+        nodes = tuple(node for node in now.nodes if names & {node["ID"], node["Hostname"]})
         return self.judge(replace(now, nodes=nodes), server).obstacles
 
     def fitness(self, stack: str) -> Readiness:
-        """For a drill: whatever fails `status` is an obstacle too. Raises ToolError for a standby."""
+        """Judge the readiness for a drill, where whatever fails `status` is an obstacle too.
+
+        Raises ToolError for a standby.
+        """
         now = ask_stack(self._outputs)
         agents = dict(zip(VIEWS, now.shown, strict=False)).get(replication.VIEW)
         if now.is_read_only or (agents and holders_report(agents).state != "detached"):
@@ -55,31 +60,31 @@ class Watch:
             for view, shown in zip(VIEWS, now.shown, strict=False)
             if view in _JUDGED
         }
-        members = [one for one in now.members if one.server != out]
+        members = [member for member in now.members if member.server != out]
         obstacles = [
             *now.problems,
-            *(f"{one.member} is {one.state}" for one in members if one.state != "Synced"),
+            *(f"{member.member} is {member.state}" for member in members if member.state != "Synced"),
             *(faults(self._outputs["database"], members) if members else ()),
             *self._of_swarm(now, out),
             *self._of_services(rows, is_complete=out is None),
         ]
         fronts = rows.get(balancers.VIEW, ())
-        writers = {one.writer for one in fronts}
+        writers = {front.writer for front in fronts}
         return Readiness(
             obstacles=obstacles,
-            worked=[one.worked for one in members if all(one.worked)],
-            writer=next((one.server for one in members if one.member in writers), None),
-            virtual_ip=next((one.server for one in fronts if one.virtual_ip), None),
+            worked=[member.worked for member in members if all(member.worked)],
+            writer=next((member.server for member in members if member.member in writers), None),
+            virtual_ip=next((front.server for front in fronts if front.virtual_ip), None),
         )
 
     def _of_swarm(self, now: StackNow, out: str | None) -> Iterator[str]:
         if not now.nodes:
             yield "the swarm has no leader"
-        names = {one.get("nodeId"): one["hostname"] for one in self._outputs["access"]["hosts"]}
+        names = {host.get("nodeId"): host["hostname"] for host in self._outputs["access"]["hosts"]}
         for node in now.nodes:
             name = names.get(node["ID"], node["Hostname"])
             states = (node["Status"], node["Availability"], node["ManagerStatus"])
-            wrong = [one for one in states if one not in ("Ready", "Active", "Leader", "Reachable", "")]
+            wrong = [state for state in states if state not in ("Ready", "Active", "Leader", "Reachable", "")]
             if wrong and name != out:
                 yield f"the swarm node {name} is {' and '.join(wrong)}"
         for service in now.services:

@@ -22,7 +22,7 @@ class SchemaChange:
 
 
 def read_schema_change(member: str, line: str) -> SchemaChange | None:
-    """From `show` of services/galera/supervision/ddl."""
+    """Parse the output of `show` in services/galera/supervision/ddl."""
     seconds, _, statement = line.partition("\t")
     return (
         SchemaChange(member=member, seconds=int(seconds), statement=statement) if seconds.isdigit() else None

@@ -14,7 +14,7 @@ from status.live import PATIENCE_SECONDS, StackNow
 
 
 def diagnosed(outputs: Outputs, now: StackNow) -> StackNow:
-    """The status with its complete `diagnosis`, and with the servers' warnings in `upkeep`."""
+    """Return the status with its complete `diagnosis`, and with the servers' warnings in `upkeep`."""
     diagnosis = now.diagnosis or Diagnosis(outputs, {})
     managers = {
         name: seen for name, seen in diagnosis.surveys.items() if seen.local and seen.local.is_manager
@@ -28,16 +28,16 @@ def diagnosed(outputs: Outputs, now: StackNow) -> StackNow:
 
 
 def _looks_well(outputs: Outputs, now: StackNow) -> bool:
-    nodes = {one["ID"]: one for one in now.nodes}
+    nodes = {node["ID"]: node for node in now.nodes}
     for host in outputs["access"]["hosts"]:
         node = nodes.get(host.get("nodeId"), {})
         is_manager = host["hostname"] in outputs["swarm"]["managers"]
         has_role = node.get("ManagerStatus") in (("Leader", "Reachable") if is_manager else ("",))
         if not has_role or (node["Status"], node["Availability"]) != ("Ready", "Active"):
             return False
-    counts = (one["Replicas"].split()[0].split("/") for one in now.services)
+    counts = (service["Replicas"].split()[0].split("/") for service in now.services)
     are_running = all(running == wanted for running, wanted in counts)
-    return are_running and all(one.state in ("Synced", "Donor/Desynced") for one in now.members)
+    return are_running and all(member.state in ("Synced", "Donor/Desynced") for member in now.members)
 
 
 def _with_swarm(host: Host, seen: Survey) -> Survey:

@@ -37,23 +37,25 @@ def tables_now(lines: Iterable[str]) -> tuple[TablesNow, ...]:
 
 
 def table_warnings(tables: Iterable[TablesNow]) -> Iterator[str]:
-    """One paragraph for each kind."""
-    for one in tables:
-        more = one.count - len(one.first)
-        names = ", ".join(one.first) + (f" and {more} more" if more else "")
-        many = one.count > 1
-        rest = f"\n  To list them all, run in `galera-swarm sql`:\n  {LIST_ALL[one.kind]}" if more > 0 else ""
-        if one.kind == "late":
+    """Yield one paragraph for each kind."""
+    for table in tables:
+        more = table.count - len(table.first)
+        names = ", ".join(table.first) + (f" and {more} more" if more else "")
+        many = table.count > 1
+        rest = (
+            f"\n  To list them all, run in `galera-swarm sql`:\n  {LIST_ALL[table.kind]}" if more > 0 else ""
+        )
+        if table.kind == "late":
             yield "Tables could not be listed in 5 s: check yourself that all have InnoDB and a primary key."
-        elif one.kind == "engine":
+        elif table.kind == "engine":
             yield (
-                f"{one.count} {'tables are' if many else 'table is'} not InnoDB: {names}\n  Writes to them"
+                f"{table.count} {'tables are' if many else 'table is'} not InnoDB: {names}\n  Writes to them"
                 " stay on one member. Convert them as docs/how-to/import-data.md describes: a plain ALTER"
                 f" TABLE gets the other members evicted.{rest}"
             )
         else:
             yield (
-                f"{one.count} {'tables have' if many else 'table has'} no primary key: {names}\n  Each"
+                f"{table.count} {'tables have' if many else 'table has'} no primary key: {names}\n  Each"
                 " changed row costs the other members a table scan, and row order may differ. Add one"
                 " as docs/how-to/schema-changes.md#add-a-primary-key describes: a plain ALTER TABLE with"
                 f" AUTO_INCREMENT can number the rows differently on each member.{rest}"

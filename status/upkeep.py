@@ -17,13 +17,13 @@ _DATABASE = "database.image"
 
 
 def upkeep(sections: Mapping[str, Any], now: StackNow, today: date, outputs: Outputs) -> tuple[str, ...]:
-    """One sentence for each concern, with the setting to change. Empty when all is well.
+    """Return one sentence for each concern, with the setting to change. Empty when all is well.
 
     sections: the stack's configuration. In the sandbox, the age of the default images is not reported, since
     no newer ones can be built for it.
     """
     config = read_shape(dict(sections)).config
-    ours = [(str(one["Image"]), found) for one in now.services if (found := _runs(one, config))]
+    ours = [(str(service["Image"]), found) for service in now.services if (found := _runs(service, config))]
     _, kept = running.kept(config, {product.key: image for image, (product, _) in ours})
     tls = _tls(outputs)
     note = running.told(kept, default_tls.settled(config, tls)[1] if tls else "")
@@ -54,7 +54,7 @@ def _docker(now: StackNow, config: StackConfig) -> Iterator[str]:
 
 
 def _tls(outputs: Outputs) -> default_tls.MemberTls | None:
-    """The members' deployed TLS modes; None before the first `up` has finished."""
+    """Return the members' deployed TLS modes; None before the first `up` has finished."""
     if "topology" not in outputs:
         return None
     is_shown = {"authority", "ownCertificate"} & outputs.get("database", {}).keys()
@@ -74,7 +74,7 @@ def _concerns(
 
 
 def _runs(service: Mapping[str, Any], config: StackConfig) -> tuple[release_series.Product, str] | None:
-    """The product and release that a service runs. None for services that are not the stack's own."""
+    """Return the product and release that a service runs. None for services that are not the stack's own."""
     found = release_series.runs(str(service.get("Image")))
     if found is None:
         return None

@@ -18,7 +18,7 @@ def test_the_agents_reports_are_merged() -> None:
         AgentNow(server="db-4", health=read_health("log\t0\tnone\t\n")),
         AgentNow(server="db-5", health=read_health("log\t1797999000\tlate\tit was its turn before\n")),
     ]
-    assert [(one.what, one.state) for one in summary(rows)] == [
+    assert [(report.what, report.state) for report in summary(rows)] == [
         ("backup", "good"),
         ("proof", "none"),
         ("log", "good"),
@@ -38,7 +38,7 @@ def test_the_agents_reports_are_merged() -> None:
 )
 def test_what_is_overdue_fails(rows: list[AgentNow], trouble: str) -> None:
     assert VIEW.fails(rows)
-    assert trouble in " ".join(one.trouble for one in summary(rows))
+    assert trouble in " ".join(report.trouble for report in summary(rows))
 
 
 def test_a_reason_may_have_tabs_in_it() -> None:
@@ -59,4 +59,4 @@ def test_a_restore_test_that_failed_fails() -> None:
     rows = [
         [AgentNow(server="db-1", health=read_health(message.format(state)))] for state in ("good", "failed")
     ]
-    assert [VIEW.fails(one) for one in rows] == [False, True]
+    assert [VIEW.fails(row) for row in rows] == [False, True]

@@ -72,7 +72,7 @@ def test_members_are_queried_only_if_they_use_the_stacks_certificate(monkeypatch
     assert endpoints == {"db-1": [("database", "10.0.0.1", 3306)]}
     monkeypatch.setattr(module, "sql_served_until", lambda _, host, port: end(port))
     shown = ask_certificates(object.__new__(Session), "db-1", endpoints["db-1"])
-    assert [one.service for one in certificates(there, shown)] == ["database", "authority"]
+    assert [certificate.service for certificate in certificates(there, shown)] == ["database", "authority"]
 
 
 def test_the_first_to_expire_represents_its_service() -> None:
@@ -105,8 +105,8 @@ def test_the_first_to_expire_represents_its_service() -> None:
 )
 def test_states(days: float | None, renew_days: int, state: str, left: int | None) -> None:
     until = None if days is None else end(days)
-    one = CertificatesNow(service="etcd", whose="db-1", seen="", until=until, renew_days=renew_days)
-    assert (one.state(NOW), one.days_left(NOW)) == (state, left)
+    certificate = CertificatesNow(service="etcd", whose="db-1", seen="", until=until, renew_days=renew_days)
+    assert (certificate.state(NOW), certificate.days_left(NOW)) == (state, left)
 
 
 def test_what_is_due_is_yellow_and_what_has_expired_is_red() -> None:
@@ -145,10 +145,10 @@ def test_during_a_ca_rotation_it_shows_what_clients_need(
         name: self_signed(new_key(), "a", begins=NOW - timedelta(days=ago), ends=end(900))
         for name, ago in (("old", 500), ("new", 400))
     }
-    shown = {name: {"authority": "".join(made[one] for one in trusted)} for name in services}
+    shown = {name: {"authority": "".join(made[issuer] for issuer in trusted)} for name in services}
     notes = list(succession(shown))
     assert len(notes) == len(expected)
-    assert all(words in one for words, one in zip(expected, notes, strict=True))
+    assert all(words in note for words, note in zip(expected, notes, strict=True))
 
 
 def test_a_stack_without_certificates_has_no_lines() -> None:

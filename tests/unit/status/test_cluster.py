@@ -17,7 +17,7 @@ def member(number: int, **facts: str) -> MemberNow:
 
 def three(*facts: dict[str, str]) -> list[MemberNow]:
     """Three members; the last ones have these facts."""
-    return [member(n, **one) for n, one in enumerate(({}, {}, {})[len(facts) :] + facts, 1)]
+    return [member(n, **overrides) for n, overrides in enumerate(({}, {}, {})[len(facts) :] + facts, 1)]
 
 
 @pytest.mark.parametrize(

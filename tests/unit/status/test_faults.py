@@ -65,11 +65,11 @@ def test_status_and_the_agent_name_the_hop(packet: bytes | None, problem: str) -
         probes = run_probes(
             FakeLocalServer(), [Probe(role="writer", address=address, server="a", source="b")]
         )
-    assert [one.problem for one in probes] == [problem]
+    assert [probe.problem for probe in probes] == [problem]
     assert list(stack_faults(replace(WELL, probes=probes))) == ["addresses"] * bool(problem)
     with port(packet) as address:
         assert (
-            "".join(one["cause"] for one in failing_addresses(f"{address},a,node-a", "node-b", set()))
+            "".join(failure["cause"] for failure in failing_addresses(f"{address},a,node-a", "node-b", set()))
             == problem
         )
 
@@ -77,15 +77,18 @@ def test_status_and_the_agent_name_the_hop(packet: bytes | None, problem: str) -
 def test_an_agent_that_cannot_reach_its_own_server_does_not_judge_the_virtual_ip() -> None:
     with port(None) as own, port(None) as other, port(None) as virtual:
         listed = f"{other},b,node-b {virtual},,"
-        assert [one["address"] for one in failing_addresses(listed, "node-a", set())] == [other, virtual]
-        assert [one["address"] for one in failing_addresses(f"{own},a,node-a {listed}", "node-a", set())] == [
-            other
+        assert [failure["address"] for failure in failing_addresses(listed, "node-a", set())] == [
+            other,
+            virtual,
         ]
+        assert [
+            failure["address"] for failure in failing_addresses(f"{own},a,node-a {listed}", "node-a", set())
+        ] == [other]
         assert len(failing_addresses(f"{own},a,node-a {listed}", "node-a", {own})) == 3
 
 
 def test_every_address_is_probed_from_another_server() -> None:
-    assert [(one.server, one.source) for one in planned_probes(outputs())] == [
+    assert [(probe.server, probe.source) for probe in planned_probes(outputs())] == [
         *zip(HOSTS, ("db-2", "db-3", "db-1"), strict=True)
     ]
     ports = {
@@ -93,8 +96,10 @@ def test_every_address_is_probed_from_another_server() -> None:
         for role, number in (("writer", 6446.0), ("reader", 6447.0))
     }
     probes = planned_probes(outputs(loadBalancer={**ports, "virtualIp": "vip"}))
-    assert {one.address for one in probes} == {f"{at}:{n}" for at in (*HOSTS, "vip") for n in (6446, 6447)}
-    assert {one.source for one in probes if one.address == "vip:6446"} == {"db-1", "db-2"}
+    assert {probe.address for probe in probes} == {
+        f"{at}:{n}" for at in (*HOSTS, "vip") for n in (6446, 6447)
+    }
+    assert {probe.source for probe in probes if probe.address == "vip:6446"} == {"db-1", "db-2"}
 
 
 @pytest.mark.parametrize(

@@ -46,9 +46,9 @@ def stack(**third: dict[str, Any]) -> StackNow:
     nodes = rows("node", dict, ID="id", Status="Ready", Availability="Active", ManagerStatus="Reachable")
     return StackNow(
         answering=frozenset(NAMES),
-        nodes=tuple({**one, "Hostname": one["server"]} for one in nodes),
+        nodes=tuple({**node, "Hostname": node["server"]} for node in nodes),
         services=({"Name": "site", "Replicas": "2/2 (max 1 per node)", **third.get("service", {})},),
-        members=tuple(replace(one, member=one.server) for one in members),
+        members=tuple(replace(member, member=member.server) for member in members),
         shown=tuple(shown.get(view, ()) for view in VIEWS),
     )
 
