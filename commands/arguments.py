@@ -34,39 +34,44 @@ _TRUE, _FALSE = ("1", "true", "yes", "y", "on"), ("", "0", "false", "no", "n", "
 
 
 def changes_anything(command: Command) -> bool:
-    """True unless the command is known only to read."""
+    """Return True unless the command is known only to read."""
     return command.name not in _READ_ONLY
 
 
 def can_destroy(command: Command) -> bool:
-    """Whether this make target can stop a service or delete data; true unless it is known not to."""
+    """Return whether this make target can stop a service or delete data; true unless it is known not to."""
     return command.is_target and changes_anything(command) and command.name not in _ADDITIVE
 
 
 def variables_of(command: Command) -> dict[str, Option]:
-    """The command's options by the `NAME` of `NAME=value`."""
-    return {one.variable: one for one in (*command.options, STACK) if one.variable}
+    """Return the command's options by the `NAME` of `NAME=value`."""
+    return {option.variable: option for option in (*command.options, STACK) if option.variable}
 
 
 def _flags_of(command: Command) -> dict[str, Option]:
-    return {name: one for one in (*command.options, STACK) for name in one.names if name.startswith("-")}
+    return {
+        name: option for option in (*command.options, STACK) for name in option.names if name.startswith("-")
+    }
 
 
 def suggestion(word: str, candidates: Iterable[str]) -> str:
-    """` (did you mean …?)` with the candidate nearest to `word`, or nothing if none is near."""
+    """Return ` (did you mean …?)` with the candidate nearest to `word`, or nothing if none is near."""
 
     def plain(text: str) -> str:
         return text.lstrip("-").upper().replace("-", "_")
 
-    by_spelling = {plain(one): one for one in candidates}
+    by_spelling = {plain(candidate): candidate for candidate in candidates}
     meant = _SYNONYMS.get(plain(word), plain(word))
     nearest = get_close_matches(meant, by_spelling, n=1)
-    nearest += [one for one in by_spelling if meant and one.startswith(meant)]
+    nearest += [spelling for spelling in by_spelling if meant and spelling.startswith(meant)]
     return f" (did you mean {by_spelling[nearest[0]]}?)" if nearest else ""
 
 
 def unknown_word(command: Command, word: str) -> ToolError:
-    """The error for a word that the command does not take. It omits the value, which may be a secret."""
+    """Return the error for a word that the command does not take.
+
+    It omits the value, which may be a secret.
+    """
     name, equals, _ = word.partition("=")
     remedy = f"galera-swarm {command.name} --help"
     if equals and command.is_target and not name.startswith("-"):
@@ -87,9 +92,12 @@ def unknown_word(command: Command, word: str) -> ToolError:
 
 
 def as_options(command: Command, words: Sequence[str]) -> list[str]:
-    """The words with `NAME=value` turned into options, or put into the environment. Raises ToolError."""
+    """Return the words with `NAME=value` turned into options, or put into the environment.
+
+    Raises ToolError.
+    """
     known = variables_of(command)
-    takes_value = {name for name, one in _flags_of(command).items() if one.takes_value}
+    takes_value = {name for name, option in _flags_of(command).items() if option.takes_value}
     found: list[str] = []
     switched_off: list[Option] = []
     for previous, word in zip(["", *words], words, strict=False):
@@ -104,9 +112,9 @@ def as_options(command: Command, words: Sequence[str]) -> list[str]:
             os.environ[assigned[1]] = assigned[2]
         else:
             raise unknown_word(command, word)
-    for one in switched_off:
-        if changes_anything(command) and _is_given(one, found):
-            raise _given_twice(one.variable)
+    for candidate in switched_off:
+        if changes_anything(command) and _is_given(candidate, found):
+            raise _given_twice(candidate.variable)
     return found
 
 
@@ -114,16 +122,16 @@ def _given_twice(name: str) -> ToolError:
     return ToolError(f"{name} is given twice, with different values; nothing was changed", "give it once")
 
 
-def _as_option(command: Command, one: Option, value: str) -> list[str]:
-    _refuse_empty(command, one.variable, value)
-    if one.takes_value:
+def _as_option(command: Command, option: Option, value: str) -> list[str]:
+    _refuse_empty(command, option.variable, value)
+    if option.takes_value:
         # FORCE names a member here, and is a switch of `down`; FORCE=0 means the same for both.
-        is_unset = value.lower() in (_FALSE if one.variable == "FORCE" else ("",))
-        return [] if is_unset else [f"{one.names[-1]}={value}"]
+        is_unset = value.lower() in (_FALSE if option.variable == "FORCE" else ("",))
+        return [] if is_unset else [f"{option.names[-1]}={value}"]
     if value.lower() not in (*_TRUE, *_FALSE):
-        message = f"{one.variable}={value} is neither true nor false; nothing was changed"
-        raise ToolError(message, f"{one.variable}=1, or {one.variable}=0")
-    return [one.names[-1]] if value.lower() in _TRUE else []
+        message = f"{option.variable}={value} is neither true nor false; nothing was changed"
+        raise ToolError(message, f"{option.variable}=1, or {option.variable}=0")
+    return [option.names[-1]] if value.lower() in _TRUE else []
 
 
 def _refuse_empty(command: Command, name: str, value: str) -> None:
@@ -136,10 +144,10 @@ def _refuse_empty(command: Command, name: str, value: str) -> None:
 def check_values(command: Command, given: Sequence[tuple[Option, str]]) -> None:
     """Refuse empty values, and two values of which only the last would count."""
     first: dict[str, str] = {}
-    for one, value in given:
-        name = one.names[-1]
+    for option, value in given:
+        name = option.names[-1]
         _refuse_empty(command, name, value)
-        is_repeatable = one.settings.get("action") == "append"
+        is_repeatable = option.settings.get("action") == "append"
         if changes_anything(command) and not is_repeatable and first.setdefault(name, value) != value:
             raise _given_twice(name)
 
@@ -159,7 +167,7 @@ def check_environment(command: Command, words: Sequence[str], *, names_stack: bo
         message = f"PULUMI_STACK is set, but {command.name} would act on {DEV_STACK}; nothing was changed"
         raise ToolError(message, f"add --stack {meant}, or STACK={meant} on make's command line")
     known = variables_of(command)
-    given = {name for name, one in known.items() if _is_given(one, words)}
+    given = {name for name, option in known.items() if _is_given(option, words)}
     unread = {*known, "DRY_RUN"} - NOT_NARROWING - {"STACK"} - given
     if "TABLE" in known:
         unread = unread - _SCOPES if given & _SCOPES else unread | _SCOPES
@@ -175,5 +183,5 @@ def check_environment(command: Command, words: Sequence[str], *, names_stack: bo
         raise ToolError(message, f"use {instead.names[-1]}, or unset {name}" if instead else f"unset {name}")
 
 
-def _is_given(one: Option, words: Sequence[str]) -> bool:
-    return any(word.partition("=")[0] in one.names for word in words)
+def _is_given(option: Option, words: Sequence[str]) -> bool:
+    return any(word.partition("=")[0] in option.names for word in words)

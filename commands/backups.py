@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 @contextmanager
 def _readers(options: Namespace) -> Iterator[tuple["Outputs", list["Agent"]]]:
-    """The agents, which read the repository of `backup.restoreFrom` if there is one."""
+    """Yield the agents, which read the repository of `backup.restoreFrom` if there is one."""
     from operations.backup.agents import agents_of, say
 
     outputs = stack_of(options).outputs()

@@ -19,17 +19,17 @@ class Option:
 
     @property
     def takes_value(self) -> bool:
-        """False for a switch."""
+        """Return False for a switch."""
         return self.settings.get("action") in (None, "append")
 
 
 def option(*names: str, variable: str = "", **settings: Any) -> Option:
-    """An option with a value, or a positional argument."""
+    """Return an option with a value, or a positional argument."""
     return Option(names, settings, variable)
 
 
 def switch(name: str, help: str, variable: str = "") -> Option:  # noqa: A002 - argparse's own word
-    """An option without a value."""
+    """Return an option without a value."""
     return Option((name,), {"action": "store_true", "help": help}, variable)
 
 
@@ -55,7 +55,7 @@ class Command:
 
 
 def stack_of(options: Namespace) -> "DeployedStack":
-    """The selected stack. The client is imported only once a command runs."""
+    """Return the selected stack. The client is imported only once a command runs."""
     from client.stack import DeployedStack
 
     return DeployedStack(options.stack)

@@ -7,12 +7,15 @@ from tools.errors import ToolError
 
 
 def would_ask(options: Namespace) -> bool:
-    """Whether `confirm_outside_sandbox` asks."""
+    """Return whether `confirm_outside_sandbox` asks."""
     return not options.yes and sys.stdin is not None and sys.stdin.isatty() and not _in_sandbox(options)
 
 
 def confirm_outside_sandbox(options: Namespace, consequence: str) -> None:
-    """For commands that scripts run without `--yes`. Raises ToolError unless the operator agrees."""
+    """Ask for confirmation in a command that scripts run without `--yes`.
+
+    Raises ToolError unless the operator agrees.
+    """
     if would_ask(options):
         print(consequence, file=sys.stderr)
         if not _typed(options.stack, "continue"):
@@ -21,7 +24,7 @@ def confirm_outside_sandbox(options: Namespace, consequence: str) -> None:
 
 
 def agrees(options: Namespace, name: str, deed: str, *, destroys: bool = True) -> bool:
-    """For commands that need `--yes` without a terminal: whether the operator types `name`.
+    """Return whether the operator types `name`. Without a terminal, the command needs `--yes`.
 
     Outside the sandbox, a command that `destroys` data also needs the stack's name.
     """

@@ -20,7 +20,7 @@ from tools.errors import ToolError
 
 _TARGETS = {name: command for name, command in COMMANDS.items() if command.is_target}
 _TARGETS |= {alias: COMMANDS[name] for alias, name in ALIASES.items()}
-_NARROWING = {name for one in _TARGETS.values() if can_destroy(one) for name in variables_of(one)}
+_NARROWING = {name for target in _TARGETS.values() if can_destroy(target) for name in variables_of(target)}
 _NARROWING -= NOT_NARROWING
 _MAKES_OWN = ("SHELL", "MAKEFLAGS", "MAKEOVERRIDES")
 
@@ -43,7 +43,10 @@ def check(target: str, goals: Sequence[str], typed: Sequence[str], makefiles: Se
             is_referenced = re.search(reference, text) is not None
             _check_variable(name, commands, is_referenced=is_referenced, has_other_goal=bool(other_goals))
     for command in commands:
-        as_options(command, [f"{one}={os.environ.get(one, '')}" for one in typed if _takes(command, one)])
+        as_options(
+            command,
+            [f"{variable}={os.environ.get(variable, '')}" for variable in typed if _takes(command, variable)],
+        )
 
 
 def _takes(command: Command, name: str) -> bool:
@@ -79,7 +82,10 @@ def _check_goals(goals: Sequence[str], commands: Sequence[Command], makefile: st
 
 
 def _targets_in(makefile: str) -> set[str]:
-    """The targets in make's own database, which has the user's rules too. A catch-all rule is no target."""
+    """Return the targets in make's own database, which has the user's rules too.
+
+    A catch-all rule is no target.
+    """
     command = ["make", "--print-data-base", "--question", "--no-builtin-rules", "-f", makefile, "python"]
     listed = subprocess.run(command, capture_output=True, text=True, errors="replace", check=False).stdout
     return set(re.findall(r"^([^\s#:=]+)::?(?: |$)", listed, re.MULTILINE)) - {"%"}

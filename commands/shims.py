@@ -10,7 +10,7 @@ from commands.main import main
 
 
 def run_operation(module: str, names: Mapping[str, str], words: Sequence[str]) -> int:
-    """`python -m MODULE OPERATION …`. `names` maps each operation to its command."""
+    """Run `python -m MODULE OPERATION …`. `names` maps each operation to its command."""
     if words and words[0] in names:
         return main([names[words[0]], *words[1:]], enter=False)
     wants_help = bool(words) and words[0] in ("-h", "--help")

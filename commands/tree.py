@@ -47,20 +47,23 @@ class _Parser(argparse.ArgumentParser):
 
 
 def parser_of(command: Command, *, width: int | None = None) -> argparse.ArgumentParser:
-    """The parser of one command."""
+    """Return the parser of one command."""
     parser = _Parser(
         prog=f"galera-swarm {command.name}",
         description=f"{command.summary}.\n\n{command.details}".strip(),
         formatter_class=lambda prog: argparse.RawDescriptionHelpFormatter(prog, width=width),
         allow_abbrev=False,
     )
-    for one in (*command.options, STACK):
-        parser.add_argument(*one.names, **one.settings)
+    for option in (*command.options, STACK):
+        parser.add_argument(*option.names, **option.settings)
     return parser
 
 
 def parse(words: Sequence[str]) -> tuple[Command, argparse.Namespace]:
-    """The command and its options. Raises ToolError for a bad command line, SystemExit after `--help`."""
+    """Return the command and its options.
+
+    Raises ToolError for a bad command line, SystemExit after `--help`.
+    """
     before = 2 if words[0] in STACK.names else int(words[0].startswith("--stack="))
     name = words[before] if len(words) > before else ""
     name = ALIASES.get(name, name)
@@ -68,7 +71,7 @@ def parse(words: Sequence[str]) -> tuple[Command, argparse.Namespace]:
         message = f"there is no command {name}{arguments.suggestion(name, COMMANDS)}"
         raise ToolError(message if name else "a command is missing", "galera-swarm --help")
     command, rest = COMMANDS[name], [*words[:before], *words[before + 1 :]]
-    if any(one.settings.get("nargs") == argparse.REMAINDER for one in command.options):
+    if any(option.settings.get("nargs") == argparse.REMAINDER for option in command.options):
         options, unknown = _parse_with_remainder(command, rest)
     else:
         rest = arguments.as_options(command, rest) if command.is_target else rest
@@ -85,13 +88,18 @@ def parse(words: Sequence[str]) -> tuple[Command, argparse.Namespace]:
 
 
 def _values_in(command: Command, words: Sequence[str]) -> list[tuple[Option, str]]:
-    """Every option's values as they were typed. The real parser converts them, and keeps only the last."""
-    flags = [one for one in (*command.options, STACK) if one.names[0].startswith("-")]
+    """Return every option's values as they were typed.
+
+    The real parser converts them, and keeps only the last.
+    """
+    flags = [option for option in (*command.options, STACK) if option.names[0].startswith("-")]
     parser = _Parser(add_help=False, allow_abbrev=False)
-    for one in flags:
-        parser.add_argument(*one.names, action="append" if one.takes_value else "count", dest=one.names[-1])
+    for flag in flags:
+        parser.add_argument(
+            *flag.names, action="append" if flag.takes_value else "count", dest=flag.names[-1]
+        )
     found = vars(parser.parse_known_args(words)[0])
-    return [(one, value) for one in flags if one.takes_value for value in found[one.names[-1]] or ()]
+    return [(flag, value) for flag in flags if flag.takes_value for value in found[flag.names[-1]] or ()]
 
 
 def _parse_with_remainder(command: Command, words: Sequence[str]) -> tuple[argparse.Namespace, list[str]]:
@@ -111,8 +119,8 @@ def _parse_with_remainder(command: Command, words: Sequence[str]) -> tuple[argpa
 
 
 def overview() -> str:
-    """The list of commands for `--help`."""
+    """Return the list of commands for `--help`."""
     return "\n\n".join(
-        "\n".join([f"{title}:", *(f"  {one.name:18} {one.summary}" for one in group)])
+        "\n".join([f"{title}:", *(f"  {command.name:18} {command.summary}" for command in group)])
         for title, group in GROUPS.items()
     )

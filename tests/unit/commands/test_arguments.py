@@ -31,13 +31,13 @@ def empty_environment():
 
 
 def flags_of(name):
-    return [one for one in (*COMMANDS[name].options, STACK) if one.names[0].startswith("-")]
+    return [option for option in (*COMMANDS[name].options, STACK) if option.names[0].startswith("-")]
 
 
 def refusal(name, *words):
     """The error for the command with these words and its required arguments."""
-    required = [one for one in COMMANDS[name].options if one not in flags_of(name)]
-    rest = [one.settings.get("choices", "x")[0] for one in required if "nargs" not in one.settings]
+    required = [option for option in COMMANDS[name].options if option not in flags_of(name)]
+    rest = [option.settings.get("choices", "x")[0] for option in required if "nargs" not in option.settings]
     with pytest.raises(ToolError, match="nothing was changed") as refused:
         parse([name, *words, *rest])
     return str(refused.value)
@@ -58,20 +58,20 @@ def test_the_variables_of_other_commands_and_stray_words_are_refused(name):
 
 @pytest.mark.parametrize("name", COMMANDS)
 def test_a_misspelt_option_gets_the_nearest_one(name):
-    for one in flags_of(name):
-        assert f"did you mean {one.names[-1]}?" in refusal(name, f"{one.names[-1]}x")
-        if one.variable and name in TARGETS:
-            for typed in (f"{one.variable}X", one.variable.lower()):
-                assert f"did you mean {one.variable}?" in refusal(name, f"{typed}=1")
+    for flag in flags_of(name):
+        assert f"did you mean {flag.names[-1]}?" in refusal(name, f"{flag.names[-1]}x")
+        if flag.variable and name in TARGETS:
+            for typed in (f"{flag.variable}X", flag.variable.lower()):
+                assert f"did you mean {flag.variable}?" in refusal(name, f"{typed}=1")
 
 
 @pytest.mark.parametrize("name", CHANGING)
 @pytest.mark.parametrize("empty", ["", " "])
 def test_an_empty_value_is_refused(name, empty):
-    for one in flags_of(name):
-        forms = [[f"{one.variable}={empty}"]] if one.variable and name in TARGETS else []
-        if one.takes_value:
-            forms += [[f"{one.names[-1]}={empty}"], *([flag, empty] for flag in one.names)]
+    for flag in flags_of(name):
+        forms = [[f"{flag.variable}={empty}"]] if flag.variable and name in TARGETS else []
+        if flag.takes_value:
+            forms += [[f"{flag.names[-1]}={empty}"], *([flag, empty] for flag in flag.names)]
         for words in forms:
             assert "set but empty" in refusal(name, *words)
     os.environ["STACK"] = empty
@@ -80,9 +80,9 @@ def test_an_empty_value_is_refused(name, empty):
 
 @pytest.mark.parametrize("name", CHANGING)
 def test_a_second_value_does_not_replace_the_first(name):
-    for one in flags_of(name):
-        if "action" not in one.settings:
-            assert "given twice" in refusal(name, one.names[0], "1", f"{one.names[-1]}=2")
+    for flag in flags_of(name):
+        if "action" not in flag.settings:
+            assert "given twice" in refusal(name, flag.names[0], "1", f"{flag.names[-1]}=2")
 
 
 @pytest.mark.parametrize("name", DESTRUCTIVE)
@@ -167,11 +167,11 @@ def test_the_default_stack_is_not_changed_while_pulumis_variable_names_another(n
 
 @pytest.mark.parametrize("name", [name for name in CHANGING if name in TARGETS])
 def test_a_switch_cannot_be_both_on_and_off(name):
-    for variable, one in variables_of(COMMANDS[name]).items():
-        if not one.takes_value:
+    for variable, option in variables_of(COMMANDS[name]).items():
+        if not option.takes_value:
             assert "given twice" in refusal(name, f"{variable}=1", f"{variable}=0")
-            assert "given twice" in refusal(name, f"{variable}=no", one.names[-1])
-            assert parse([name, f"{variable}=1", one.names[-1]]) == parse([name, one.names[-1]])
+            assert "given twice" in refusal(name, f"{variable}=no", option.names[-1])
+            assert parse([name, f"{variable}=1", option.names[-1]]) == parse([name, option.names[-1]])
 
 
 @pytest.mark.parametrize("command", ["up", "down"])

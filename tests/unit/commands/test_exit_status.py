@@ -147,10 +147,10 @@ def test_partly_done_has_its_own_status_and_names_the_missing_parts(monkeypatch,
 
 
 @pytest.mark.parametrize(
-    "name", [n for n, one in COMMANDS.items() if one.uses_ssh and n not in NOT_ON_OUTPUTS]
+    "name", [n for n, command in COMMANDS.items() if command.uses_ssh and n not in NOT_ON_OUTPUTS]
 )
 def test_no_command_succeeds_while_no_server_answers(fake_ssh, name):
-    yes = [one.names[0] for one in COMMANDS[name].options if "--yes" in one.names]
+    yes = [option.names[0] for option in COMMANDS[name].options if "--yes" in option.names]
     assert main([name, *yes, *ARGUMENTS.get(name, [])], enter=False) != 0
     assert fake_ssh.with_name("tried").exists(), "it failed too early: extend OUTPUTS or ARGUMENTS"
 
@@ -200,7 +200,9 @@ def test_what_a_job_or_the_archive_lacks_is_named(monkeypatch, capsys, line, out
 @pytest.mark.usefixtures("fake_ssh")
 def test_top_queries_lists_the_other_members_queries(monkeypatch, capsys):
     counts = {("shop", "digest", "SELECT ?"): (1, 1, 1)}
-    monkeypatch.setattr(top_queries, "_read", lambda one, *_: "down" if one.name == "galera-2" else counts)
+    monkeypatch.setattr(
+        top_queries, "_read", lambda query, *_: "down" if query.name == "galera-2" else counts
+    )
     assert main(["top-queries", "--json"], enter=False) == 5
     output, errors = capsys.readouterr()
     assert json.loads(output)["queries"][0]["calls"] == 2
