@@ -13,7 +13,7 @@ from pathlib import Path
 
 
 def project_of(source: Path) -> Path:
-    """The project that uses this source. Links are not followed on the way up: `.tools` may be one."""
+    """Return the project that uses this source. Links are not followed on the way up: `.tools` may be one."""
     above = source.parents if (source / ".pin").exists() else ()
     return next((place for place in above if (place / ".galera-swarm").is_dir()), source).resolve()
 
@@ -54,7 +54,7 @@ LANGUAGE_HOST_VERSION = "3.68.0"
 
 
 def project_name(text: str) -> str:
-    """The project name in the text of a Pulumi.yaml, under which Pulumi keeps the stacks' state."""
+    """Return the project name in the text of a Pulumi.yaml, under which Pulumi keeps the stacks' state."""
     found = re.search(r"""^name:[ \t]*["']?([^"'\s#]+)""", text, re.MULTILINE)
     return found.group(1) if found else "galera-swarm"
 
@@ -63,7 +63,10 @@ PROJECT = project_name((ROOT / "Pulumi.yaml").read_text("utf-8-sig"))
 
 
 def pinned(package: str) -> str:
-    """The version that requirements.txt pins for a Python package. Pulumi and its plugins follow it."""
+    """Return the version that requirements.txt pins for a Python package.
+
+    Pulumi and its plugins follow it.
+    """
     text = REQUIREMENTS[0].read_text()
     found = re.search(rf"^{re.escape(package)}==(\S+)$", text, re.MULTILINE)
     if found is None:
@@ -73,17 +76,17 @@ def pinned(package: str) -> str:
 
 
 def engine_version() -> str:
-    """The version of the Pulumi CLI, which is that of the Python SDK."""
+    """Return the version of the Pulumi CLI, which is that of the Python SDK."""
     return pinned("pulumi")
 
 
 def plugin_versions() -> dict[str, str]:
-    """The program's plugins and their versions, which are those of their Python SDKs."""
+    """Return the program's plugins and their versions, which are those of their Python SDKs."""
     return {name: pinned(f"pulumi-{name}") for name in ("docker", "command")}
 
 
 def import_path() -> dict[str, str]:
-    """The variables with which a Python that starts in ROOT imports our packages from SOURCE."""
+    """Return the variables with which a Python that starts in ROOT imports our packages from SOURCE."""
     if not IS_THIN:
         return {}
     others = [path for path in os.environ.get("PYTHONPATH", "").split(os.pathsep) if path]
@@ -91,5 +94,5 @@ def import_path() -> dict[str, str]:
 
 
 def stack_config(stack: str) -> Path:
-    """The config file of a stack, whose name may begin with an organization."""
+    """Return the config file of a stack, whose name may begin with an organization."""
     return ROOT / f"Pulumi.{stack.rpartition('/')[2]}.yaml"

@@ -27,7 +27,10 @@ class PartlyDoneError(ToolError):
 
 
 def explained(error: Exception) -> ToolError:
-    """Any error as a message with its cause. The traceback of an unexpected one goes into a private file."""
+    """Return any error as a message with its cause.
+
+    The traceback of an unexpected one goes into a private file.
+    """
     if isinstance(error, ToolError):
         return error
     if isinstance(error, PermissionError):
@@ -47,7 +50,7 @@ def explained(error: Exception) -> ToolError:
 
 
 def of_another_user(error: PermissionError) -> ToolError:
-    """The error for a secret or a state that this user may not read, as after `sudo make up`."""
+    """Return the error for a secret or a state that this user may not read, as after `sudo make up`."""
     message = (
         f"{error.filename} belongs to another user, who created the stacks here; run this as that user (with"
         " sudo, if it is root)"

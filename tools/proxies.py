@@ -12,7 +12,7 @@ _DIRECT = ("127.0.0.1", "localhost", "::1", "docker.example.com")
 
 
 def proxy_variables(environment: Mapping[str, str]) -> dict[str, str]:
-    """The variables to set on top of this environment; none if it names no proxy."""
+    """Return the variables to set on top of this environment; none if it names no proxy."""
 
     def either_case(name: str) -> str:
         return environment.get(name) or environment.get(name.upper(), "")

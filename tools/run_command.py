@@ -83,7 +83,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def _named_stack(command: Sequence[str], verb: str) -> str | None:
-    """The stack that Pulumi is made to act on. It is never left open where Pulumi gets a stack's file."""
+    """Return the stack that Pulumi is made to act on.
+
+    It is never left open where Pulumi gets a stack's file.
+    """
     given = option(command, "--stack", "-s")
     if verb in _CHANGING and (os.environ.get("STACK") if given is None else given) == "":
         message = "the stack's name is set but empty; nothing was changed"
@@ -108,7 +111,7 @@ def _refuse_another_file(stack: str, config: str | None) -> None:
 
 
 def _create_stack(command: Sequence[str], environment: dict[str, str]) -> int:
-    """`stack init` beside the state, which keeps its salt out of the shared file. Selects it here too."""
+    """Run `stack init` beside the state, which keeps its salt out of the shared file. Selects it here too."""
     where = ["--cwd", str(project_directory())]
     environment.pop("PULUMI_STACK", None)
     status = subprocess.run([*command, *where], env=environment, check=False).returncode
@@ -125,7 +128,10 @@ def _refuse_without_packages() -> None:
 
 
 def option(command: Sequence[str], long: str, short: str | None) -> str | None:
-    """The value of an option of a command line. Pulumi also takes `-sprod` and `-ys prod`; the last wins."""
+    """Return the value of an option of a command line.
+
+    Pulumi also takes `-sprod` and `-ys prod`; the last wins.
+    """
     words = list(takewhile(lambda word: word != "--", command))
     forms = [f"{long}(?:=|$)"]
     if short:
@@ -138,7 +144,7 @@ def option(command: Sequence[str], long: str, short: str | None) -> str | None:
 
 
 def engine_verb(command: Sequence[str]) -> str:
-    """The verb of a Pulumi command line; empty for any other command."""
+    """Return the verb of a Pulumi command line; empty for any other command."""
     if Path(command[0]).name != "pulumi":
         return ""
     words = iter(command[1:])
@@ -151,6 +157,6 @@ def engine_verb(command: Sequence[str]) -> str:
 
 
 def takes_all_away(command: Sequence[str]) -> bool:
-    """Whether this is a Pulumi command that destroys a whole stack."""
+    """Return whether this is a Pulumi command that destroys a whole stack."""
     narrowed = any(word.startswith(_NARROWING) for word in command)
     return engine_verb(command) in _DESTROYING and not narrowed

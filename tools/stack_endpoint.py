@@ -8,30 +8,30 @@ from typing import Any
 
 
 def endpoint_of(file: Path) -> str:
-    """The value of `cloud.endpoint`; empty without one."""
+    """Return the value of `cloud.endpoint`; empty without one."""
     return str(_section(file, "cloud").get("endpoint") or "")
 
 
 def lists_servers(file: Path) -> bool:
-    """Whether a stack file has `servers.existing`."""
+    """Return whether a stack file has `servers.existing`."""
     return bool(_section(file, "servers").get("existing"))
 
 
 def key_files_of(file: Path) -> list[str]:
-    """The values of `keyFile` in `servers.existing`."""
+    """Return the values of `keyFile` in `servers.existing`."""
     listed = _section(file, "servers").get("existing")
     entries = listed if isinstance(listed, list) else ()
-    return [str(one["keyFile"]) for one in entries if isinstance(one, dict) and one.get("keyFile")]
+    return [str(entry["keyFile"]) for entry in entries if isinstance(entry, dict) and entry.get("keyFile")]
 
 
 def ssh_key_file_of(file: Path) -> str:
-    """The value of `cloud.sshKeyFile`; empty without one."""
+    """Return the value of `cloud.sshKeyFile`; empty without one."""
     return str(_section(file, "cloud").get("sshKeyFile") or "")
 
 
 @cache
 def _config(raw: bytes) -> Any:
-    """What precedes the first syntax error, so that a typo does not select another backend."""
+    """Return what precedes the first syntax error, so that a typo does not select another backend."""
     import yaml  # type: ignore[import-untyped]
 
     text = raw.decode("utf-16" if b"\0" in raw else "utf-8-sig", errors="replace")

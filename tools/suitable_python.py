@@ -13,14 +13,16 @@ _NEWEST_MINOR = 40
 
 
 def suitable() -> str:
-    """The path of a Python that is new enough; empty when there is none."""
+    """Return the path of a Python that is new enough; empty when there is none."""
     if sys.version_info[:2] >= MINIMUM:
         return sys.executable
     return _on_path(_NEWEST_MINOR)
 
 
 def for_packages() -> str:
-    """The Python for a new environment: this one, unless it is newer than the pins and PATH has an older."""
+    """Return the Python for a new environment: this one, unless it is newer than the pins and PATH has an
+    older.
+    """
     if sys.version_info[:2] <= NEWEST_KNOWN:
         return sys.executable
     return _on_path(NEWEST_KNOWN[1]) or sys.executable
@@ -35,7 +37,10 @@ def _on_path(newest_minor: int) -> str:
 
 
 def require() -> str:
-    """The path of a Python that is new enough. Ends this program with the remedy when there is none."""
+    """Return the path of a Python that is new enough.
+
+    Ends this program with the remedy when there is none.
+    """
     found = suitable()
     if not found:
         wanted, present = (".".join(map(str, version[:2])) for version in (MINIMUM, sys.version_info))

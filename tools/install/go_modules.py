@@ -61,7 +61,10 @@ def build(name: str, module: Path, package: str, output: Path, version_flags: st
     require_go()
     output.parent.mkdir(parents=True, exist_ok=True)
     unfinished = output.with_name(f".{output.name}.unfinished")
-    with pruned(module, {one: module_directory(module, one.dependency) for one in changed}) as modfile:
+    with pruned(
+        module,
+        {changed_module: module_directory(module, changed_module.dependency) for changed_module in changed},
+    ) as modfile:
         logged(
             name,
             *("go", "build", *flags, modfile, "-o", str(unfinished), package),
@@ -73,7 +76,7 @@ def build(name: str, module: Path, package: str, output: Path, version_flags: st
 
 
 def module_directory(module: Path, path: str) -> Path:
-    """Where Go keeps the source of the dependency `path` of the module in directory `module`."""
+    """Return where Go keeps the source of the dependency `path` of the module in directory `module`."""
     require_go()
     # If the program came from the cache, the module has not been downloaded.
     logged("engine", "go", "mod", "download", "-modcacherw", path, cwd=module, env=_environment())
@@ -103,7 +106,7 @@ def require_go() -> None:
 
 
 def go_release(text: str) -> tuple[int, ...]:
-    """The major and minor number of `go1.22.4`; zeros if the text is not a version."""
+    """Return the major and minor number of `go1.22.4`; zeros if the text is not a version."""
     found = re.search(r"go(\d+)\.(\d+)", text)
     return tuple(int(number) for number in found.groups()) if found else (0, 0)
 
@@ -113,7 +116,7 @@ def _environment() -> dict[str, str]:
 
 
 def _install_go() -> str:
-    """The command line that provides Go: the distribution's where that is new enough, else a download."""
+    """Return the command line that provides Go: the distribution's if new enough, else a download."""
     in_the_way = shutil.which("go") not in {None, _OF_THE_DISTRIBUTION}
     if not in_the_way and go_release(f"go{candidate('golang-go')}") >= _FIRST_SELF_UPDATING:
         return install_command(["go"])

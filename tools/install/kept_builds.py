@@ -16,7 +16,7 @@ _KEPT_SECONDS = 90 * 24 * 3600
 
 
 def directory() -> Path | None:
-    """The cache directory, under XDG_CACHE_HOME; None for a user without a home."""
+    """Return the cache directory, under XDG_CACHE_HOME; None for a user without a home."""
     given = Path(os.environ.get("XDG_CACHE_HOME", ""))
     try:
         return (given if given.is_absolute() else Path.home() / ".cache") / "galera-swarm" / "builds"

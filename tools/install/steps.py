@@ -35,7 +35,7 @@ class Step:
     needs: Callable[[], None] = lambda: None
 
     def is_done(self) -> bool:
-        """Whether there is nothing to do."""
+        """Return whether there is nothing to do."""
         stamp = STAMPS / self.name
         return stamp.exists() and stamp.read_text() == self.key() and self.present()
 
@@ -72,7 +72,7 @@ def _perform(item: Step) -> bool:
 
 
 def fingerprint(*parts: str | Path) -> str:
-    """A hash over texts and the contents of files, in order."""
+    """Return a hash over texts and the contents of files, in order."""
     digest = hashlib.sha256()
     for part in parts:
         content = part.read_bytes() if isinstance(part, Path) else part.encode()

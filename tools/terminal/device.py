@@ -20,7 +20,7 @@ class Text(str):
 
 
 def style_of(text: str) -> str:
-    """The style of a `Text`. Plain text has none."""
+    """Return the style of a `Text`. Plain text has none."""
     return text.style if isinstance(text, Text) else ""
 
 
@@ -38,11 +38,11 @@ class Device:
 
     @property
     def is_terminal(self) -> bool:
-        """Whether a person reads the output, and not a program."""
+        """Return whether a person reads the output, and not a program."""
         return self.columns != sys.maxsize
 
     def paint(self, text: str, style: str) -> str:
-        """The text in this style, if the device shows styles."""
+        """Return the text in this style, if the device shows styles."""
         return f"\033[{_STYLES[style]}m{text}\033[0m" if self.has_colour and style and text else text
 
 
@@ -50,7 +50,7 @@ PIPE = Device()
 
 
 def device_of(stream: TextIO | None = None) -> Device:
-    """The device behind a stream, by default stdout, with the size that it has now."""
+    """Return the device behind a stream, by default stdout, with the size that it has now."""
     stream = stream or sys.stdout
     if stream is None or not stream.isatty():
         return PIPE

@@ -54,7 +54,7 @@ def show(*parts: Part) -> None:
 
 
 def lay_out(parts: Iterable[Part], device: Device) -> list[str]:
-    """The lines of paragraphs and tables on this device."""
+    """Return the lines of paragraphs and tables on this device."""
     lines: list[str] = []
     for part in parts:
         if isinstance(part, Table):
@@ -81,7 +81,10 @@ def _table(table: Table, device: Device) -> Iterator[str]:
 
 
 def _fitted(table: Table, columns: int) -> dict[int, int] | None:
-    """The width of each column that is shown, by its position. None if the essential ones do not fit."""
+    """Return the width of each column that is shown, by its position.
+
+    None if the essential ones do not fit.
+    """
     full, least = {}, {}
     for at, title in enumerate(table.titles):
         cells = [*[title] * table.has_heading, *(row[at] for row in table.rows)]
@@ -116,7 +119,7 @@ def _row(table: Table, row: Sequence[str], widths: Mapping[int, int], device: De
 
 
 def _records(table: Table, device: Device) -> Iterator[str]:
-    """Each row with all its columns, one below the other."""
+    """Yield each row with all its columns, one below the other."""
     margin = max(map(width_of, table.titles)) + len(_GAP)
     for row in table.rows:
         for title, cell in zip(table.titles, row, strict=True):

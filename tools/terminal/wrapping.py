@@ -19,7 +19,7 @@ _STYLE = re.compile(r"\033\[\d+m")
 
 
 def width_of(text: str) -> int:
-    """The columns that one line takes. East Asian characters take two, and accents and styles none."""
+    """Return the columns that one line takes. East Asian characters take two, and accents and styles none."""
     text = _STYLE.sub("", text)
     if text.isascii():
         return len(text)
@@ -28,12 +28,12 @@ def width_of(text: str) -> int:
 
 
 def height_of(lines: list[str], columns: int) -> int:
-    """The rows that lines take in a terminal, which itself continues a long line in the next row."""
+    """Return the rows that lines take in a terminal, which itself continues a long line in the next row."""
     return sum(max(1, -(-width_of(line) // columns)) for line in lines)
 
 
 def wrap(text: str, columns: int, *, indent: int = 0) -> list[str]:
-    """The lines of a text. A continuation is indented like its first line, and by `indent` more.
+    """Return the lines of a text. A continuation is indented like its first line, and by `indent` more.
 
     A piece that is too wide gets a line of its own. The terminal folds that, and still copies it as one.
     """

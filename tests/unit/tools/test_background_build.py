@@ -38,8 +38,8 @@ def steps(*undone: str) -> list[Step]:
         )
 
     made = [step(name) for name in ("ssh", "venv", "engine", "plugins", "docker")]
-    for one in made:
-        object.__setattr__(one, "is_done", lambda name=one.name: name not in undone)
+    for build in made:
+        object.__setattr__(build, "is_done", lambda name=build.name: name not in undone)
     return made
 
 

@@ -26,7 +26,7 @@ def pins(*files: Path) -> dict[str, str]:
 
 def test_every_installed_package_is_pinned() -> None:
     pinned = pins(*REQUIREMENTS, CONSTRAINTS)
-    installed = {normal(one.name): one.version for one in distributions()}
+    installed = {normal(distribution.name): distribution.version for distribution in distributions()}
     floating = {name: version for name, version in installed.items() if pinned.get(name) != version}
     assert floating.keys() <= BROUGHT_BY_PYTHON
 

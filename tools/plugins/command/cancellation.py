@@ -17,7 +17,7 @@ class Cancellation:
 
     @property
     def requested(self) -> bool:
-        """Whether Pulumi has cancelled."""
+        """Return whether Pulumi has cancelled."""
         return self._requested.is_set()
 
     def request(self) -> None:

@@ -71,7 +71,7 @@ class Endpoint:
 
 @contextmanager
 def connect(connection: dict[str, Any], cancellation: Cancellation) -> Iterator[paramiko.SSHClient]:
-    """A connected client for a revealed `connection`; closed at the end.
+    """Yield a connected client for a revealed `connection`; closed at the end.
 
     Raises CommandError when the last allowed attempt failed, or when Pulumi cancelled meanwhile.
     """
@@ -228,7 +228,7 @@ def _parsed_host_key(text: str) -> tuple[str, str]:
 
 
 def _other_host_key_algorithms(expected: str | None) -> dict[str, list[str]] | None:
-    """Algorithms to leave out, so that a server with several keys shows the one that is expected."""
+    """Return the algorithms to leave out, so that a server with several keys shows the expected one."""
     if not expected:
         return None
     algorithm, _ = _parsed_host_key(expected)

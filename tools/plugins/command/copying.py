@@ -16,7 +16,9 @@ from tools.plugins.command.values import ARCHIVE, ASSET, SIGNATURE, Properties
 
 
 def source_problem(source: Any) -> str | None:
-    """What is wrong with a `source`: only a file, a text, or the path of an archive or directory is right."""
+    """Return what is wrong with a `source`: only a file, a text, or the path of an archive or directory is
+    right.
+    """
     tag = source.get(SIGNATURE) if isinstance(source, dict) else None
     # Pulumi omits empty values, so an asset without any field is an empty text.
     if tag == ASSET and not source.get("uri"):

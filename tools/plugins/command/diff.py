@@ -26,12 +26,12 @@ class Change:
 
     @property
     def replaces(self) -> bool:
-        """Whether this change makes a new resource."""
+        """Return whether this change makes a new resource."""
         return self.root in REPLACING
 
 
 def changes(olds: Properties, news: Properties) -> list[Change]:
-    """Every change from the old state to the new inputs, in the order of their paths."""
+    """Return every change from the old state to the new inputs, in the order of their paths."""
     found: list[Change] = []
     for root in sorted({*olds, *news} - OUTPUT_ONLY):
         old = reveal(olds[root]) if root in olds else _ABSENT

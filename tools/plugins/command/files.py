@@ -24,7 +24,8 @@ _PARTS = re.compile(
 
 
 def gather(properties: Properties) -> Properties:
-    """The outputs `assets` and `archive`: the files below `dir` that `assetPaths` and `archivePaths` name.
+    """Return the outputs `assets` and `archive`: the files below `dir` that `assetPaths` and `archivePaths`
+    name.
 
     A glob that begins with `!` excludes files; the last matching glob wins. Raises CommandError
     when a glob cannot be read.
@@ -93,7 +94,7 @@ def _archive_hash(directory: Path, assets: dict[str, Any]) -> dict[str, str]:
 
 
 def _header(name: str, size: int) -> bytes:
-    """A file of mode 0600, without an owner or a time, in the format ustar."""
+    """Return a file of mode 0600, without an owner or a time, in the format ustar."""
 
     def made(checksum: bytes) -> bytes:
         numbers = (b"0000600", b"0000000", b"0000000", b"%011o" % size, b"00000000000", checksum)

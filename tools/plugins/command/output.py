@@ -73,11 +73,11 @@ class Capture:
                 self._emit(rest)
 
     def text(self, stream: Stream) -> str:
-        """All of one stream, without the newline at its end."""
+        """Return all of one stream, without the newline at its end."""
         return "".join(self._chunks[stream]).removesuffix("\n")
 
     def tail(self) -> str:
-        """The end of both streams, interleaved in order of arrival, for an error message."""
+        """Return the end of both streams, interleaved in order of arrival, for an error message."""
         return "".join(self._both)[-_TAIL_CHARACTERS:].strip()
 
     def _emit(self, line: str) -> None:
@@ -97,7 +97,7 @@ def _secret_texts(properties: Properties) -> Iterator[str]:
 
 
 def logged_streams(properties: Properties) -> frozenset[Stream]:
-    """The streams that the property `logging` sends to Pulumi's log; both when it is not given."""
+    """Return the streams that the property `logging` sends to Pulumi's log; both when it is not given."""
     modes: dict[Any, frozenset[Stream]] = {
         "stdout": frozenset({"stdout"}),
         "stderr": frozenset({"stderr"}),
@@ -107,7 +107,8 @@ def logged_streams(properties: Properties) -> frozenset[Stream]:
 
 
 def as_outputs(inputs: Properties, outputs: Properties) -> Properties:
-    """The state to record: the inputs as they came, and the outputs, as secrets when a secret input may
-    show in them."""
+    """Return the state to record: the inputs as they came, and the outputs, as secrets when a secret input
+    may show in them.
+    """
     may_show = any(has_secret(inputs.get(name)) for name in _PRINTABLE_INPUTS)
     return inputs | {key: secret(value) if may_show else value for key, value in outputs.items()}

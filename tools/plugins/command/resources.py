@@ -25,10 +25,10 @@ class Resource(Protocol):
     """What the server needs from a resource type. States and inputs keep their secrets tagged."""
 
     def problems(self, inputs: Properties) -> dict[str, str]:
-        """The problems of the inputs by name, beyond what the schema checks."""
+        """Return the problems of the inputs by name, beyond what the schema checks."""
 
     def preview(self, inputs: Properties, state: Properties | None) -> Properties:
-        """The expected state, with unknowns for whatever only a run can determine."""
+        """Return the expected state, with unknowns for whatever only a run can determine."""
 
     def create(self, inputs: Properties, operation: Operation) -> Properties:
         """Create the resource, and return its state."""

@@ -44,7 +44,7 @@ _LOGIN = {
     "perDialTimeout": Input(type=float, default=15.0),
 }
 #: The defaults of a connection, or of its proxy.
-LOGIN_DEFAULTS = {name: one.default for name, one in _LOGIN.items() if one.default is not None}
+LOGIN_DEFAULTS = {name: field.default for name, field in _LOGIN.items() if field.default is not None}
 
 _CONNECTION = Input(
     type=dict, required=True, secret=True, fields={**_LOGIN, "proxy": Input(type=dict, fields=_LOGIN)}
@@ -76,44 +76,44 @@ UNCHANGEABLE = frozenset({"command:remote:CopyFile"})
 
 
 def recorded(token: str, inputs: Properties) -> Properties:
-    """The inputs of a type as its state has them: with the defaults, and with its secrets marked."""
+    """Return the inputs of a type as its state has them: with the defaults, and with its secrets marked."""
     return _recorded(inputs, INPUTS[token])
 
 
 def problems(token: str, inputs: Properties) -> dict[str, str]:
-    """What is wrong with the inputs of a type, by the path of the property."""
+    """Return what is wrong with the inputs of a type, by the path of the property."""
     return dict(_problems("", reveal(inputs), INPUTS[token]))
 
 
 def _recorded(values: Mapping[str, Any], fields: Mapping[str, Input]) -> Properties:
     given = {name: value for name, value in values.items() if value is not None}
-    defaults = {name: one.default for name, one in fields.items() if one.default is not None}
+    defaults = {name: field.default for name, field in fields.items() if field.default is not None}
     return defaults | {name: _marked(value, fields.get(name, _TEXT)) for name, value in given.items()}
 
 
-def _marked(value: Any, one: Input) -> Any:
+def _marked(value: Any, field: Input) -> Any:
     if isinstance(value, Mapping):
         if "value" in value and SIGNATURE in value:
-            value = {**value, "value": _marked(value["value"], Input(type=one.type, fields=one.fields))}
-        elif one.fields:
-            value = _recorded(value, one.fields)
-    return secret(value) if one.secret else value
+            value = {**value, "value": _marked(value["value"], Input(type=field.type, fields=field.fields))}
+        elif field.fields:
+            value = _recorded(value, field.fields)
+    return secret(value) if field.secret else value
 
 
 def _problems(within: str, values: Mapping[str, Any], fields: Mapping[str, Input]) -> list[tuple[str, str]]:
     found = [
         (within + name, "is not known to this resource") for name in sorted(values.keys() - fields.keys())
     ]
-    for name, one in fields.items():
+    for name, declared in fields.items():
         value = values.get(name)
         if value is None:
-            found += [(within + name, "is missing")] if one.required else []
-        elif value == UNKNOWN or one.type is None:
+            found += [(within + name, "is missing")] if declared.required else []
+        elif value == UNKNOWN or declared.type is None:
             continue
-        elif not isinstance(value, one.type) or is_asset(value):
-            found.append((within + name, f"must be {_WORDS[one.type]}"))
-        elif isinstance(value, Mapping) and one.fields:
-            found += _problems(f"{within}{name}.", value, one.fields)
+        elif not isinstance(value, declared.type) or is_asset(value):
+            found.append((within + name, f"must be {_WORDS[declared.type]}"))
+        elif isinstance(value, Mapping) and declared.fields:
+            found += _problems(f"{within}{name}.", value, declared.fields)
     return found
 
 

@@ -120,7 +120,7 @@ class CommandServer(provider_pb2_grpc.ResourceProviderServicer):
         return proto.ReadResponse(id=request.id, properties=request.properties, inputs=request.inputs)
 
     def Invoke(self, request: Any, context: Any) -> Any:
-        """`command:local:run`: run a local command now and return its output."""
+        """Implement `command:local:run`: run a local command now and return its output."""
         if request.tok != "command:local:run":
             _abort(context, f"the function {request.tok} does not exist in the package command")
         arguments = decode(request.args)

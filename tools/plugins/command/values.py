@@ -23,25 +23,25 @@ Properties = dict[str, Any]
 
 
 def decode(struct: struct_pb2.Struct) -> Properties:
-    """Pulumi's struct as a tree. Null properties count as absent, and are left out."""
+    """Convert Pulumi's struct to a tree. Null properties count as absent, and are left out."""
     tree: Properties = json_format.MessageToDict(struct)
     return {key: value for key, value in tree.items() if value is not None}
 
 
 def encode(properties: Mapping[str, Any]) -> struct_pb2.Struct:
-    """The tree as a struct for Pulumi."""
+    """Return the tree as a struct for Pulumi."""
     struct = struct_pb2.Struct()
     struct.update({key: value for key, value in properties.items() if value is not None})
     return struct
 
 
 def secret(value: Any) -> Any:
-    """The value tagged as a secret, unless it already is."""
+    """Return the value tagged as a secret, unless it already is."""
     return value if is_secret(value) else {SIGNATURE: SECRET, "value": value}
 
 
 def is_secret(value: Any) -> bool:
-    """Whether the value itself carries the tag of a secret."""
+    """Return whether the value itself carries the tag of a secret."""
     if not isinstance(value, Mapping):
         return False
     tag = value.get(SIGNATURE)
@@ -49,7 +49,7 @@ def is_secret(value: Any) -> bool:
 
 
 def reveal(value: Any) -> Any:
-    """The value without its secret and output wrappers, at every depth."""
+    """Return the value without its secret and output wrappers, at every depth."""
     if isinstance(value, Mapping):
         tag = value.get(SIGNATURE)
         if tag == SECRET:
@@ -63,7 +63,7 @@ def reveal(value: Any) -> Any:
 
 
 def has_secret(value: Any) -> bool:
-    """Whether the value or any part of it is a secret."""
+    """Return whether the value or any part of it is a secret."""
     if is_secret(value):
         return True
     if isinstance(value, Mapping):
@@ -72,7 +72,7 @@ def has_secret(value: Any) -> bool:
 
 
 def secret_texts(value: Any, inside: bool = False) -> Iterator[str]:
-    """Every string within a secret part of the value, both whole and line by line."""
+    """Yield every string within a secret part of the value, both whole and line by line."""
     if isinstance(value, Mapping):
         within = inside or is_secret(value)
         for key, item in value.items():
@@ -87,5 +87,5 @@ def secret_texts(value: Any, inside: bool = False) -> Iterator[str]:
 
 
 def is_asset(value: Any) -> bool:
-    """Whether the value is an asset or an archive."""
+    """Return whether the value is an asset or an archive."""
     return isinstance(value, Mapping) and value.get(SIGNATURE) in {ASSET, ARCHIVE}

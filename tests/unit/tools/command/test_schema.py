@@ -54,15 +54,15 @@ def published(arguments: type) -> dict[str, tuple[type | None, bool]]:
     names = sdk.input_type_py_to_pulumi_names(arguments)
     required = {
         names[name]
-        for name, one in inspect.signature(arguments).parameters.items()
-        if one.default is inspect.Parameter.empty
+        for name, parameter in inspect.signature(arguments).parameters.items()
+        if parameter.default is inspect.Parameter.empty
     }
     types = sdk.input_type_types(arguments)
     return {name: (json_type(annotation), name in required) for name, annotation in types.items()}
 
 
 def known(fields: Mapping[str, Input]) -> dict[str, tuple[type | None, bool]]:
-    return {name: (one.type, one.required) for name, one in fields.items()}
+    return {name: (field.type, field.required) for name, field in fields.items()}
 
 
 def test_the_table_follows_the_installed_version() -> None:
