@@ -48,9 +48,9 @@ class Cluster:
     def of(cls, outputs: dict[str, Any]) -> "Cluster":
         """The cluster that a stack's outputs describe."""
         hosts = {
-            one["member"]: (host["hostname"], one["service"])
+            member["member"]: (host["hostname"], member["service"])
             for host in outputs["access"]["hosts"]
-            for one in host["members"]
+            for member in host["members"]
         }
         seated = outputs["database"]["mode"] == "homogeneous"
         return cls(
@@ -125,7 +125,7 @@ class Cluster:
         return crash(self._victims(members), lambda: self.await_synced(timeout))
 
     def _victims(self, members: Sequence[Member]) -> list[Victim]:
-        return [Victim(one.name, one.service, functools.partial(self.on, one)) for one in members]
+        return [Victim(member.name, member.service, functools.partial(self.on, member)) for member in members]
 
     def start(self, *members: Member) -> None:
         """Ask the swarm for a task of each member, without waiting for it."""

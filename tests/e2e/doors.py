@@ -11,7 +11,10 @@ REFUSED_LIMIT_SECONDS = 20.0
 
 def balancer_ports(outputs: dict[str, Any], port: str) -> list[Endpoint]:
     """One port of the load balancers on all servers: "writer", "reader" or "stats"."""
-    return [Endpoint(one["server"], one["host"], int(one["port"])) for one in outputs["loadBalancer"][port]]
+    return [
+        Endpoint(endpoint["server"], endpoint["host"], int(endpoint["port"]))
+        for endpoint in outputs["loadBalancer"][port]
+    ]
 
 
 def behind(endpoint: Endpoint, password: str) -> str:

@@ -16,11 +16,11 @@ _INSERT = f"INSERT INTO overheard.words VALUES (NULL, REPEAT(REVERSE('{WORD[::-1
 
 def believes(cluster: Cluster, authority: str) -> bool:
     """Whether a client that trusts only this CA can connect to each member."""
-    for one in cluster.endpoints:
+    for endpoint in cluster.endpoints:
         context = ssl.create_default_context(cadata=authority)
         try:
             pymysql.connect(
-                host=one.host, port=one.port, user="root", password=cluster.password, ssl=context
+                host=endpoint.host, port=endpoint.port, user="root", password=cluster.password, ssl=context
             ).close()
         except pymysql.OperationalError as exc:
             if "certificate verify failed" not in str(exc):

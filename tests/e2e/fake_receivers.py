@@ -18,7 +18,10 @@ Answer = tuple[int, str]
 
 
 def slack(message: Any) -> Answer:
-    attached = any(one.get("text") or one.get("fallback") for one in message.get("attachments") or ())
+    attached = any(
+        attachment.get("text") or attachment.get("fallback")
+        for attachment in message.get("attachments") or ()
+    )
     return (200, "ok") if message.get("text") or message.get("blocks") or attached else (400, "no_text")
 
 
@@ -26,7 +29,7 @@ def discord(message: Any) -> Answer:
     embeds = message.get("embeds") or []
     if not (message.get("content") or embeds):
         return 400, '{"message": "Cannot send an empty message", "code": 50006}'
-    sizes = [(len(one.get("title", "")), len(one.get("description", ""))) for one in embeds]
+    sizes = [(len(embed.get("title", "")), len(embed.get("description", ""))) for embed in embeds]
     fits = all(title <= 256 and 0 < text <= 4096 for title, text in sizes) and sum(map(sum, sizes)) <= 6000
     is_valid = fits and len(embeds) <= 10 and len(message.get("content", "")) <= 2000
     return (204, "") if is_valid else (400, '{"message": "Invalid Form Body", "code": 50035}')
@@ -35,11 +38,11 @@ def discord(message: Any) -> Answer:
 def teams(message: Any) -> Answer:
     cards = message.get("attachments") or []
     are_cards = all(
-        one.get("contentType") == "application/vnd.microsoft.card.adaptive"
-        and one["content"].get("type") == "AdaptiveCard"
-        and one["content"].get("version")
-        and all(block.get("type") and block.get("text") for block in one["content"]["body"])
-        for one in cards
+        card.get("contentType") == "application/vnd.microsoft.card.adaptive"
+        and card["content"].get("type") == "AdaptiveCard"
+        and card["content"].get("version")
+        and all(block.get("type") and block.get("text") for block in card["content"]["body"])
+        for card in cards
     )
     is_valid = (
         message.get("type") == "message" and cards and are_cards and len(json.dumps(message)) <= 28 << 10

@@ -43,7 +43,7 @@ class Figures:
     def of(self, query: str) -> dict[str, float]:
         """The answer to a query, by instance."""
         found = self.ask("query", query=query)["result"]
-        return {one["metric"].get("instance", ""): float(one["value"][1]) for one in found}
+        return {sample["metric"].get("instance", ""): float(sample["value"][1]) for sample in found}
 
     def unanswered(self, *absent: str, **chosen: str) -> set[str]:
         """The dashboards' queries without a result. chosen: the `member` and the `server` to show.

@@ -78,12 +78,15 @@ class Keys:
         """All keys that begin so."""
         end = prefix[:-1] + chr(ord(prefix[-1]) + 1)
         answer = self._any(endpoint, "kv/range", key=_packed(prefix), range_end=_packed(end), keys_only=True)
-        return {base64.b64decode(one["key"]).decode() for one in answer.get("kvs") or []}
+        return {base64.b64decode(entry["key"]).decode() for entry in answer.get("kvs") or []}
 
     def members(self) -> dict[str, tuple[str, bool]]:
         """Name to id and whether it votes, as the cluster lists them."""
         listed = self._any(None, "cluster/member/list")["members"]
-        return {one.get("name", ""): (f"{int(one['ID']):x}", not one.get("isLearner")) for one in listed}
+        return {
+            member.get("name", ""): (f"{int(member['ID']):x}", not member.get("isLearner"))
+            for member in listed
+        }
 
     def voters(self) -> list[str]:
         """Names of the members that vote."""

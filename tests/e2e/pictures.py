@@ -67,7 +67,9 @@ def busy_stack(scratch: Path, **changes: Any) -> Iterator[Stack]:
     """A stack with clients and a backup; it is gone at the end. changes: of its configuration."""
     on = {f"{section}__enabled": True for section in _ON}
     with sandbox_up():
-        bring_images(*(image for one in _ON.values() for image in one.in_use(*one.IMAGES).values()))
+        bring_images(
+            *(image for service in _ON.values() for image in service.in_use(*service.IMAGES).values())
+        )
         with temporary_stack("shown", scratch, **on, **changes) as stack:
             stack.up()
             with _clients(stack.outputs()):
@@ -107,13 +109,13 @@ def _clients(outputs: Mapping[str, Any]) -> Iterator[None]:
     endpoints = outputs["loadBalancer"]
     password, over = outputs["databaseRootPassword"], threading.Event()
     writer, *readers = (
-        Endpoint("shop", one["host"], int(one["port"]))
-        for one in [endpoints["writer"][0], *endpoints["reader"]]
+        Endpoint("shop", endpoint["host"], int(endpoint["port"]))
+        for endpoint in [endpoints["writer"][0], *endpoints["reader"]]
     )
     ask(writer, password, "CREATE TABLE demo.orders (id INT AUTO_INCREMENT PRIMARY KEY, customer INT)")
     threads = [
         threading.Thread(target=_work, args=(endpoint, password, sql, pause, over), daemon=True)
-        for endpoint, sql, pause in [(writer, _WRITE, 0.06), *((one, _READ, 0.03) for one in readers)]
+        for endpoint, sql, pause in [(writer, _WRITE, 0.06), *((reader, _READ, 0.03) for reader in readers)]
     ]
     for thread in threads:
         thread.start()

@@ -46,7 +46,7 @@ class Tenure:
 
 
 def double_holders(tenures: Sequence[Tenure]) -> Iterator[str]:
-    for first, second in itertools.combinations(sorted(tenures, key=lambda one: one.since), 2):
+    for first, second in itertools.combinations(sorted(tenures, key=lambda tenure: tenure.since), 2):
         if first.lock == second.lock and second.since < first.until:
             yield (
                 f"the lock {first.lock} had two holders: a session on {first.member} still committed"
@@ -87,9 +87,9 @@ class Pools:
         """Waits for a new commit under each of these locks; on that member, if one is named."""
         begun = time.monotonic()
         while idle := set(locks) - {
-            one.lock
-            for one in self.tenures
-            if one.until > max(begun, one.since) and member in ("", one.member)
+            tenure.lock
+            for tenure in self.tenures
+            if tenure.until > max(begun, tenure.since) and member in ("", tenure.member)
         }:
             assert time.monotonic() < begun + seconds, f"no pool commits under the locks {sorted(idle)}"
             time.sleep(0.2)
@@ -103,9 +103,9 @@ class Pools:
         deadline = time.monotonic() + seconds
         while True:
             found = [
-                f"{what} is orphaned on {one.member}"
-                for one in members
-                for (what,) in ask(one, root_password, held, 120)
+                f"{what} is orphaned on {member.member}"
+                for member in members
+                for (what,) in ask(member, root_password, held, 120)
             ]
             if not found or time.monotonic() > deadline:
                 yield from found

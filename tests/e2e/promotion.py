@@ -46,7 +46,9 @@ def promoted_while_two_are_frozen(stack: Stack, cluster: Cluster) -> float:
             took = time.monotonic() - begun
     cluster.await_synced(PATIENCE, functools.partial(_allow_discard, cluster, others, set()))
     cluster.await_recovered(PATIENCE)
-    assert {cluster.status(one)["wsrep_cluster_state_uuid"] for one in cluster.members} == {cluster.uuid}
+    assert {cluster.status(member)["wsrep_cluster_state_uuid"] for member in cluster.members} == {
+        cluster.uuid
+    }
     assert len(ledger.acknowledged) > before
     for endpoint in cluster.endpoints:
         assert ledger.lost_on(endpoint) == set()

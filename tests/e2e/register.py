@@ -25,6 +25,6 @@ def registered(cluster: Cluster) -> dict[str, dict[str, object]]:
 
 def all_registered(cluster: Cluster) -> bool:
     seen = registered(cluster)
-    return set(seen) == {one.name for one in cluster.members} and all(
-        (one["state"], one["uuid"]) == ("Synced", cluster.uuid) for one in seen.values()
+    return set(seen) == {member.name for member in cluster.members} and all(
+        (status["state"], status["uuid"]) == ("Synced", cluster.uuid) for status in seen.values()
     )

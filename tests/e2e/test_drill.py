@@ -52,7 +52,7 @@ def site(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Ite
 
 def databases(site: Site) -> set[str]:
     """The drill's, on any member."""
-    found = (site.cluster.ask(one, f"SHOW DATABASES LIKE '{PREFIX}%'") for one in site.cluster.members)
+    found = (site.cluster.ask(member, f"SHOW DATABASES LIKE '{PREFIX}%'") for member in site.cluster.members)
     return {name for rows in found for (name,) in rows} - {DECOY}
 
 
@@ -60,9 +60,15 @@ def silences(site: Site) -> dict[str, str]:
     """The alerts of each active silence of a drill, by its ID."""
     manager = Figures(url=site.outputs["monitoring"]["alerts"], password=site.outputs["monitoringPassword"])
     active = [
-        one for one in json.loads(manager.read("api/v2/silences")) if one["status"]["state"] == "active"
+        silence
+        for silence in json.loads(manager.read("api/v2/silences"))
+        if silence["status"]["state"] == "active"
     ]
-    return {one["id"]: one["matchers"][0]["value"] for one in active if one["comment"].endswith("drill")}
+    return {
+        silence["id"]: silence["matchers"][0]["value"]
+        for silence in active
+        if silence["comment"].endswith("drill")
+    }
 
 
 def await_healthy(site: Site) -> None:
@@ -136,7 +142,9 @@ def test_a_whole_drill(site: Site) -> None:
     assert float(rows["kill-all"][2].split()[0]) > 2
     assert f"{ADDRESS}:6446" in rows["kill-writer"][6]
     assert not set(cluster.containers().values()) & set(before.values())
-    (rebooted,) = (one for one in cluster.members if not cluster.on(one, "ls /run/same-boot || true"))
+    (rebooted,) = (
+        member for member in cluster.members if not cluster.on(member, "ls /run/same-boot || true")
+    )
     assert f"rebooted {rebooted.hostname}" in rows["reboot"][6]
     assert databases(site) == set()
     assert cluster.ask(rebooted, f"SELECT * FROM {DECOY}.entries") == []
@@ -165,7 +173,7 @@ def test_the_client_fails_over_without_a_virtual_ip(site: Site, has_balancers: b
     balancers = {"writer": site.outputs["loadBalancer"]["writer"]} if has_balancers else {}
     victim = site.cluster.members[0]
     if has_balancers:
-        victim = next(one for one in site.cluster.members if one.name in writers(site.outputs))
+        victim = next(member for member in site.cluster.members if member.name in writers(site.outputs))
     before = site.cluster.containers()
     (outcome,) = only(site, "kill-writer", loadBalancer=balancers).outcomes
     assert (outcome.result, outcome.lost) == ("passed", 0), outcome
@@ -190,7 +198,7 @@ def test_a_row_that_one_member_lacks_fails_the_drill(site: Site) -> None:
     first, *others = document["steps"]
     assert (document["passed"], first["result"], first["lostRows"]) == (False, "failed", 1)
     assert first["detail"].endswith("rows are missing: 1 on galera-1")
-    assert {one["result"] for one in others} == {"skipped"}
+    assert {step["result"] for step in others} == {"skipped"}
     assert "--safe" in others[1]["detail"]
     assert databases(site) == set()
     assert silences(site).keys() <= silenced

@@ -48,7 +48,7 @@ class Site:
 
     def configure(self, *names: str, **machines: str) -> None:
         """machines: for `db_2`, the machine that takes the place of db-2."""
-        listed = [self.entries[machines.get(one.replace("-", "_"), one)] | {"name": one} for one in names]
+        listed = [self.entries[machines.get(name.replace("-", "_"), name)] | {"name": name} for name in names]
         self.file.set("servers.existing", listed)
 
     def run(self, commands: str, status: int = 0) -> str:
@@ -77,7 +77,10 @@ class Site:
         return endpoints_of(outputs), outputs["databaseRootPassword"]
 
     def containers(self, *machines: str) -> list[str]:
-        return [self.on(one, "docker ps -q --filter name=galera- --filter name=balancer") for one in machines]
+        return [
+            self.on(machine, "docker ps -q --filter name=galera- --filter name=balancer")
+            for machine in machines
+        ]
 
     def start(self, machine: str) -> None:
         docker("start", self.container(machine))
@@ -85,10 +88,10 @@ class Site:
 
     def assert_members(self, *numbers: int, rows: list[int]) -> None:
         members, password = self.members()
-        assert [one.member for one in members] == [f"galera-{number}" for number in numbers]
+        assert [member.member for member in members] == [f"galera-{number}" for number in numbers]
         assert synced(members, password)
         for member in members:
-            assert ask(member, password, "SELECT id FROM demo.kept ORDER BY id") == [(one,) for one in rows]
+            assert ask(member, password, "SELECT id FROM demo.kept ORDER BY id") == [(row,) for row in rows]
         assert "would change nothing" in self.run("galera-swarm preview")
 
 

@@ -126,7 +126,7 @@ def site(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Ite
         made.add("jump")
         with ThreadPoolExecutor() as pool:
             entries = list(pool.map(lambda name: made.add(name, *SHAPES[name]), SHAPES))
-            peers = " ".join(one.get("privateIp", one["host"]) for one in entries)
+            peers = " ".join(entry.get("privateIp", entry["host"]) for entry in entries)
             list(pool.map(lambda name: made.on(name, OWNER + SETUP[name].replace("PEERS", peers)), SHAPES))
         file.set("servers.existing", entries)
         yield made
@@ -181,7 +181,7 @@ def test_patch_upgrades_docker_26_to_28(site: Site) -> None:
     with site.writing():
         assert "1 of 1 servers patched, 1 rebooted" in site.run("patch", "--server=db-2")
     print(upgraded := site.on("db-2", version))
-    assert [int(one.partition(".")[0]) >= 28 for one in upgraded.split()] == [True, True]
+    assert [int(setting.partition(".")[0]) >= 28 for setting in upgraded.split()] == [True, True]
 
 
 @pytest.mark.parametrize(

@@ -132,11 +132,11 @@ def test_a_virtual_ip_that_nobody_holds() -> None:
 #: The network settings of CIS and dev-sec, below /proc/sys/net/ipv4.
 _OF_INTERFACES = "rp_filter=1 accept_redirects=0 secure_redirects=0 send_redirects=0 accept_source_route=0"
 _NETWORK = [
-    *(f"conf/{on}/{one}" for on in ("all", "default") for one in _OF_INTERFACES.split()),
+    *(f"conf/{on}/{setting}" for on in ("all", "default") for setting in _OF_INTERFACES.split()),
     *("conf/all/arp_ignore=1", "conf/all/arp_announce=2", "tcp_syncookies=1", "tcp_timestamps=0"),
     *("tcp_rfc1337=1", "icmp_echo_ignore_broadcasts=1", "icmp_ignore_bogus_error_responses=1"),
 ]
-_HARDEN = " && ".join("echo {1} >/proc/sys/net/ipv4/{0}".format(*one.split("=")) for one in _NETWORK)
+_HARDEN = " && ".join("echo {1} >/proc/sys/net/ipv4/{0}".format(*setting.split("=")) for setting in _NETWORK)
 
 
 @pytest.mark.parametrize("command", [_HARDEN, "docker system prune -af"], ids=["network", "prune"])
@@ -157,7 +157,7 @@ def test_a_docker_restart_loses_no_write(outputs: dict[str, Any]) -> None:
         assert on_node(SECOND, "pidof dockerd") != before
         await_green()
     assert ledger.acknowledged
-    assert [ledger.lost_on(one) for one in cluster.endpoints] == [set()] * 3
+    assert [ledger.lost_on(endpoint) for endpoint in cluster.endpoints] == [set()] * 3
 
 
 def test_stopped_load_balancers() -> None:
@@ -190,7 +190,7 @@ def test_a_renamed_host_and_a_desynced_member() -> None:
 def test_servers_that_forward_nothing(outputs: dict[str, Any]) -> None:
     figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
     await_condition("every address", lambda: not figures.of("galera_swarm_address_down"), 90, every=3)
-    server = next(one for one in SERVERS if one != outputs["monitoring"]["server"])
+    server = next(server for server in SERVERS if server != outputs["monitoring"]["server"])
     diary = Diary(Alarms(url=outputs["monitoring"]["alerts"], password=outputs["monitoringPassword"]))
     diary.caused("IP forwarding switched off", "AddressDown")
     on_node(server, "echo 0 >/proc/sys/net/ipv4/ip_forward")

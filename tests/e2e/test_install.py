@@ -127,7 +127,10 @@ def test_a_colleague_gets_the_pinned_version_from_the_project_alone(command: Pat
 def quickstart() -> dict[str, str]:
     """The commands of the quickstart, by the heading of their section."""
     _, *sections = re.split(r"(?m)^## ", (ROOT / "docs/tutorial/quickstart.md").read_text())
-    return {one.partition("\n")[0]: "".join(re.findall(r"(?ms)^```sh\n(.*?)^```", one)) for one in sections}
+    return {
+        section.partition("\n")[0]: "".join(re.findall(r"(?ms)^```sh\n(.*?)^```", section))
+        for section in sections
+    }
 
 
 def follow(sections: dict[str, str], command: Path, cwd: Path) -> dict[str, str]:

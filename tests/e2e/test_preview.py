@@ -51,7 +51,7 @@ def snapshot(site: Site) -> dict[str, str]:
     for user, host in cluster.ask(member, "SELECT User, Host FROM mysql.user WHERE is_role = 'N'"):
         shown = (f"SHOW {what} `{user}`@`{host}`" for what in ("CREATE USER", "GRANTS FOR"))
         found[f"{user}@{host}"] = "\n".join(
-            sorted(row[0] for one in shown for row in cluster.ask(member, one))
+            sorted(row[0] for statement in shown for row in cluster.ask(member, statement))
         )
     return found
 

@@ -115,11 +115,11 @@ def test_an_application_on_the_private_network_uses_every_load_balancer(outputs:
             return [row[0] for row in rows]
 
     writers, readers = outputs["loadBalancer"]["writer"], outputs["loadBalancer"]["reader"]
-    assert [one["host"] for one in writers] == [server["privateIp"] for server in outputs["servers"]]
+    assert [writer["host"] for writer in writers] == [server["privateIp"] for server in outputs["servers"]]
     query(writers[0], "CREATE TABLE orders (id INT PRIMARY KEY)", ssl=verified)
     for number, writer in enumerate(writers):
         query(writer, f"INSERT INTO orders VALUES ({number})", ssl=verified)
-    assert [query(one, "SELECT id FROM orders ORDER BY id", ssl=verified) for one in readers] == [
+    assert [query(reader, "SELECT id FROM orders ORDER BY id", ssl=verified) for reader in readers] == [
         [0, 1, 2]
     ] * 3
     with pytest.raises(pymysql.OperationalError) as refusal:
@@ -132,7 +132,7 @@ def test_the_first_backup_is_taken_and_passes_its_restore_test(site: Site) -> No
         done = site.start("backups", "--json")  # fails until the first backup has created the repository
         print(done.stdout, done.stderr)
         return done.returncode == 0 and any(
-            one["restoreTested"] for one in json.loads(done.stdout)["backups"]
+            backup["restoreTested"] for backup in json.loads(done.stdout)["backups"]
         )
 
     await_condition("a backup that has passed a restore test", tested, 900, every=10)
@@ -154,7 +154,7 @@ def test_monitoring_sees_members_servers_load_balancers_and_backups(outputs: dic
 
     def answering() -> dict[str, int]:
         found = prometheus.ask("query", query="sum by (job) (up)")["result"]
-        return {one["metric"]["job"]: int(one["value"][1]) for one in found}
+        return {sample["metric"]["job"]: int(sample["value"][1]) for sample in found}
 
     def sees_everything() -> bool:
         seen = answering(), prometheus.of("mysql_global_status_wsrep_cluster_size")

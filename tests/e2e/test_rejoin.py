@@ -26,7 +26,7 @@ KEPT = f"{TABLE_FILE} && cksum /var/lib/docker/repository/config"
 @pytest.fixture(scope="module")
 def site(running_sandbox: None) -> Iterator[Site]:
     made = Site("test-rejoin")
-    made.settings = {key: one for key, one in made.settings.items() if key.startswith("backup")}
+    made.settings = {key: value for key, value in made.settings.items() if key.startswith("backup")}
     made.settings["host.dataDisk.filesystem"] = "btrfs"
     try:
         made.deploy()
@@ -53,7 +53,7 @@ def write(site: Site) -> None:
 def await_rows(site: Site) -> None:
     members, password = endpoints_of(site.outputs), site.outputs["databaseRootPassword"]
     await_condition("all members Synced", lambda: synced(members, password), 420, every=2)
-    first, *others = (ask(one, password, "SELECT id FROM demo.kept ORDER BY id") for one in members)
+    first, *others = (ask(member, password, "SELECT id FROM demo.kept ORDER BY id") for member in members)
     assert first
     assert others == [first, first]
 
@@ -69,7 +69,11 @@ def cause(site: Site, state: State) -> None:
         errors = json.loads(site.command("status", "--json").stdout)["errors"]
         print(errors)
         command = f"`galera-swarm {state.ends.format(victim.name)}`"
-        return any(re.search(state.says, one) and command in one for kind in errors.values() for one in kind)
+        return any(
+            re.search(state.says, message) and command in message
+            for kind in errors.values()
+            for message in kind
+        )
 
     await_condition("status to name the fault", is_reported, 180, every=3)
     others, password = endpoints_of(site.outputs)[1:], site.outputs["databaseRootPassword"]
@@ -84,7 +88,7 @@ def cause(site: Site, state: State) -> None:
 
 def untouched(site: Site) -> list[str]:
     victim, *others = site.servers()
-    return [victim.run(KEPT), *(one.run("docker ps -qf name=galera-") for one in others)]
+    return [victim.run(KEPT), *(machine.run("docker ps -qf name=galera-") for machine in others)]
 
 
 @pytest.fixture(scope="module")

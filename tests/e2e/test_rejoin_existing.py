@@ -43,7 +43,10 @@ class ExistingSite(Site):
     def servers(self) -> list[Server]:
         known = plain_servers(Docker(), layout := checkout_layout())
         ids = (known[name].guest_id for name in SHAPES)
-        return [Server(f"db-{number}", one, layout.container(one)) for number, one in enumerate(ids, 1)]
+        return [
+            Server(f"db-{number}", guest_id, layout.container(guest_id))
+            for number, guest_id in enumerate(ids, 1)
+        ]
 
     def remove(self) -> None:
         self.stack.run("rm", "--yes", "--force", check=False)

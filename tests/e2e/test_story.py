@@ -147,7 +147,9 @@ def test_only_members_and_load_balancers_have_priority(outputs: dict[str, Any]) 
     inspect = "docker inspect -f '{{.HostConfig.CpuShares}}{{.Name}}' $(docker ps -q) || true"
     for number, member in enumerate(cluster.members, 1):
         services = [line.partition(".")[0] for line in cluster.on(member, inspect).split()]
-        preferred = {one.partition("/")[2] for one in services if one.startswith(f"{CPU_SHARES}/")}
+        preferred = {
+            service.partition("/")[2] for service in services if service.startswith(f"{CPU_SHARES}/")
+        }
         assert preferred == {member.service, f"load-balancer-{number}"}
 
 

@@ -173,7 +173,9 @@ def test_both_see_no_change_in_a_shared_backend_that_knows_neither(
     export = ["tools/run", "pulumi", "stack", "export", "--show-secrets", "--stack", NAME]
     state = subprocess.check_output(export, cwd=team.bob.project, env=team.bob.environment, text=True)
     personal = [
-        text for one in (team.alice, team.bob) for text in (str(one.home), one.key.read_text().split()[6])
+        text
+        for person in (team.alice, team.bob)
+        for text in (str(person.home), person.key.read_text().split()[6])
     ]
     assert team.outputs["databaseRootPassword"] in state
     assert [text for text in personal if text in state] == []

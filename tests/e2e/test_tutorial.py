@@ -88,7 +88,7 @@ class Reader:
 
     @property
     def addresses(self) -> list[str]:
-        return [one["publicIp"] for one in self.outputs["servers"]]
+        return [server["publicIp"] for server in self.outputs["servers"]]
 
     @property
     def admin_password(self) -> str:
@@ -108,7 +108,11 @@ class Reader:
 
 
 def containers(name: str) -> set[str]:
-    return {one for server in SERVERS for one in on_node(server, f"docker ps -qf 'name=^{name}'").split()}
+    return {
+        container
+        for server in SERVERS
+        for container in on_node(server, f"docker ps -qf 'name=^{name}'").split()
+    }
 
 
 def share_the_machine(reader: Reader) -> None:
@@ -152,7 +156,7 @@ def reader(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> I
 
 
 def test_every_public_address_serves_https(reader: Reader) -> None:
-    assert reader.follow("Edit a page").splitlines() == [f"{one} {HOST}" for one in reader.addresses]
+    assert reader.follow("Edit a page").splitlines() == [f"{address} {HOST}" for address in reader.addresses]
     assert len(reader.addresses) == 3
 
 

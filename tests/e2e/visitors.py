@@ -44,5 +44,5 @@ def reconnecting(writers: Sequence[Endpoint], password: str) -> Iterator[None]:
             yield
         finally:
             stop.set()
-    print(f"{[one.result() for one in clients]} logins, {len(failures)} failures")
+    print(f"{[client.result() for client in clients]} logins, {len(failures)} failures")
     assert not failures, failures

@@ -47,7 +47,7 @@ class Wan:
     def connect(self, hosts: Sequence[Host]) -> None:
         """Call it again whenever a container has started."""
         self._hosts = hosts
-        self._pids = {one: docker("inspect", "--format", "{{.State.Pid}}", one.container) for one in hosts}
+        self._pids = {host: docker("inspect", "--format", "{{.State.Pid}}", host.container) for host in hosts}
         for host, pid in self._pids.items():
             if pid not in self._lines:
                 program = [sys.executable, "-IS", str(Path(__file__).with_name("delay_line.py"))]
@@ -86,7 +86,7 @@ class Wan:
     def _set_rules(self, host: Host, *, cut: bool = False) -> None:
         """All at once. Docker has no rules in the table mangle."""
         rules = []
-        for far in (one.address for one in self._hosts if one.site != host.site):
+        for far in (other.address for other in self._hosts if other.site != host.site):
             assert re.fullmatch(r"[\d.]+", far), f"a container has no address: {self._hosts}"
             if cut:
                 rules += [f"-A PREROUTING -s {far} -j DROP", f"-A POSTROUTING -d {far} -j DROP"]

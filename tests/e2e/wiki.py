@@ -94,7 +94,10 @@ class Wiki:
         while True:
             start = {"rvstartid": str(list(found)[-1])} if found else {}
             (page,) = self.call("query", titles=title, **fields, **start)["pages"]
-            batch = {one["revid"]: one["slots"]["main"]["content"] for one in page.get("revisions", ())}
+            batch = {
+                revision["revid"]: revision["slots"]["main"]["content"]
+                for revision in page.get("revisions", ())
+            }
             if batch.keys() <= found.keys():
                 return found
             found |= batch

@@ -48,7 +48,7 @@ class Server:
     def ssh(self, command: str) -> str:
         options = ("BatchMode=yes", "LogLevel=ERROR", f"UserKnownHostsFile={self.key}.hosts")
         login = ["-F", "/dev/null", "-i", str(self.key), f"root@{SERVER.private_ip}"]
-        words = ["ssh", *(f"-o{one}" for one in (*options, "StrictHostKeyChecking=accept-new")), *login]
+        words = ["ssh", *(f"-o{option}" for option in (*options, "StrictHostKeyChecking=accept-new")), *login]
         return subprocess.run(
             [*words, f"set -e; {command}"], stdout=subprocess.PIPE, text=True, timeout=600, check=True
         ).stdout.strip()
@@ -148,7 +148,7 @@ def test_after_a_reboot_docker_waits_for_both_and_nothing_is_lost(server: Server
     late = int(server.ssh(uptime)) + DISK_DELAY_SECONDS
     status = site.run("galera-swarm status --json || true")
     assert f"db-1: Docker waits for {VOLUMES}, /var/lib/docker" in status
-    assert [one["reachable"] for one in json.loads(status)["servers"]] == [True]
+    assert [entry["reachable"] for entry in json.loads(status)["servers"]] == [True]
     assert f"Docker waits for {VOLUMES}, /var/lib/docker" in site.run("galera-swarm doctor", status=2)
     await_condition("systemd's timeouts", lambda: int(server.ssh(uptime)) > late, BOOT_SECONDS, every=10)
 

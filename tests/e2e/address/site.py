@@ -39,21 +39,25 @@ class Site:
 
     def holders(self) -> list[Member]:
         """The members whose servers have the address."""
-        return [one for one in self.cluster.members if self.cluster.on(one, f"ip -o addr show to {ADDRESS}")]
+        return [
+            member
+            for member in self.cluster.members
+            if self.cluster.on(member, f"ip -o addr show to {ADDRESS}")
+        ]
 
     def writer(self) -> Member:
         """The member behind the writer port."""
         name = behind(WRITER, self.cluster.password)
-        return next(one for one in self.cluster.members if one.name == name)
+        return next(member for member in self.cluster.members if member.name == name)
 
     def move_address_to(self, member: Member) -> None:
         """Stop every other keepalived for a moment."""
-        others = [one for one in self.cluster.members if one != member]
-        for one in others:
-            self.cluster.on(one, "galera-swarm-virtual-ip stop")
+        others = [other for other in self.cluster.members if other != member]
+        for other in others:
+            self.cluster.on(other, "galera-swarm-virtual-ip stop")
         await_condition("the address's move", lambda: self.holders() == [member], timeout=60)
-        for one in others:
-            self.cluster.on(one, "galera-swarm-virtual-ip start")
+        for other in others:
+            self.cluster.on(other, "galera-swarm-virtual-ip start")
 
     @contextmanager
     def writing(self, name: str) -> Iterator[Ledger]:

@@ -89,7 +89,7 @@ def test_a_driver_verifies_the_writer_and_tries_every_endpoint(
 ) -> None:
     printed = site.run("connect", "--format", driver.__name__)
     (tmp_path / "ca.pem").write_text(site.run("connect", "--format", "ca"))
-    servers = [one["privateIp"] for one in site.outputs["servers"]]
+    servers = [server["privateIp"] for server in site.outputs["servers"]]
     assert all(address in printed for address in (ADDRESS, *servers))
     # Nothing listens on port 6445, so only the last endpoint is left.
     only_last = re.sub(r"(:|', )6446", r"\g<1>6445", printed)

@@ -33,7 +33,7 @@ def test_unattended_upgrades_leave_docker_alone(site: Site) -> None:
 def test_patch_stops_at_a_failure_continues_after_a_kill_and_reboots_only_where_needed(site: Site) -> None:
     cluster, writer = site.cluster, site.writer()
     site.move_address_to(writer)
-    first, second = (one for one in cluster.members if one != writer)
+    first, second = (member for member in cluster.members if member != writer)
     for member in cluster.members:
         publish(site, member, "sample", 1)
         publish(site, member, "sample", 2, "test ! -e /root/broken")
@@ -45,21 +45,24 @@ def test_patch_stops_at_a_failure_continues_after_a_kill_and_reboots_only_where_
     with site.writing("patch"):
         output = site.run("patch", status=1)
         assert f"{first.hostname}: installing the updates failed" in output
-        assert [installed(site, one, "sample") for one in (second, writer)] == 2 * ["1 installed"]
+        assert [installed(site, member, "sample") for member in (second, writer)] == 2 * ["1 installed"]
 
         cluster.on(first, "rm /root/broken")
         run = EngineRun(site.command("patch"))
         run.wait_for("the reboot", lambda: run.has_printed(f"{writer.hostname}: rebooting"), timeout=1500)
         run.kill(signal.SIGKILL)
         assert re.findall(r"(\S+): draining …", "\n".join(run.lines)) == [
-            one.hostname for one in (first, second, writer)
+            member.hostname for member in (first, second, writer)
         ]
         assert run.has_printed("replaced files are in use by sample")
 
         assert "1 of 3 servers patched" in site.run("patch")
 
-    assert [installed(site, one, "sample") for one in cluster.members] == 3 * ["2 installed"]
-    assert [one for one in cluster.members if cluster.on(one, "ls /run/same-boot || true")] == [first, second]
+    assert [installed(site, member, "sample") for member in cluster.members] == 3 * ["2 installed"]
+    assert [member for member in cluster.members if cluster.on(member, "ls /run/same-boot || true")] == [
+        first,
+        second,
+    ]
     assert cluster.synced()
     assert "nothing to do" in site.run("patch")
 
@@ -67,7 +70,7 @@ def test_patch_stops_at_a_failure_continues_after_a_kill_and_reboots_only_where_
 @pytest.mark.long
 def test_a_reboot_is_refused_while_another_member_is_down(site: Site) -> None:
     cluster = site.cluster
-    down, chosen = (one for one in cluster.members if one != site.writer())
+    down, chosen = (member for member in cluster.members if member != site.writer())
     publish(site, chosen, "sample", 1)
     cluster.on(chosen, "touch /run/same-boot")
     cluster.stop(down)

@@ -19,7 +19,9 @@ _PING = f"ping -c 1 -w 1 {ADDRESS} >/dev/null && echo yes || true"
 
 def problems(site: Site, status: int) -> str:
     found = json.loads(site.run("doctor", "--json", status=status))["findings"]
-    return "\n".join(f"{one['problem']}; {one['fix']}" for one in found if one["check"] == "virtual IP")
+    return "\n".join(
+        f"{finding['problem']}; {finding['fix']}" for finding in found if finding["check"] == "virtual IP"
+    )
 
 
 def test_one_server_holds_the_address_and_a_second_up_changes_nothing(site: Site) -> None:
@@ -102,13 +104,17 @@ def test_writes_resume_when_its_server_loses_power(site: Site) -> None:
 def test_keepalived_is_removed_with_it_and_an_address_in_use_is_refused(site: Site) -> None:
     """Only the resource itself is deleted, so that the certificate and the load balancers stay."""
     (urn,) = (
-        one["urn"]
-        for one in json.loads(site.stack.run("export").stdout)["deployment"]["resources"]
-        if one["type"].endswith(":VirtualIp")
+        resource["urn"]
+        for resource in json.loads(site.stack.run("export").stdout)["deployment"]["resources"]
+        if resource["type"].endswith(":VirtualIp")
     )
     site.stack.run("destroy", "--yes", "--skip-preview", "--target", urn, "--target-dependents")
     assert site.holders() == []
-    assert [site.cluster.on(one, "pidof keepalived || true") for one in site.cluster.members] == ["", "", ""]
+    assert [site.cluster.on(member, "pidof keepalived || true") for member in site.cluster.members] == [
+        "",
+        "",
+        "",
+    ]
     place = [f"--network={PRIVATE_NETWORK}", f"--ip={ADDRESS}", "--entrypoint=sleep"]
     stranger = docker("run", "--detach", *place, LoadBalancer().image, "900")
     try:

@@ -47,13 +47,15 @@ def outputs(stack: Stack) -> dict[str, Any]:
 @pytest.fixture(scope="module")
 def window(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Browser]:
     """One browser for the whole module."""
-    with browser(tmp_path_factory.mktemp("profile")) as one:
-        yield one
+    with browser(tmp_path_factory.mktemp("profile")) as page:
+        yield page
 
 
 def pages(outputs: dict[str, Any]) -> list[str]:
     """The site's address on each server."""
-    return [f"http://{one['host']}:{int(one['port'])}" for one in outputs["wordpress"]["endpoints"]]
+    return [
+        f"http://{endpoint['host']}:{int(endpoint['port'])}" for endpoint in outputs["wordpress"]["endpoints"]
+    ]
 
 
 def log_in(window: Browser, page: str, outputs: dict[str, Any]) -> None:

@@ -108,6 +108,6 @@ def create(source: Server) -> None:
         source.rows(statement)
     draw = random.Random(1)  # noqa: S311 -- test data
     floats = [struct.unpack("<f", struct.pack("<I", draw.randrange(0x7F000000)))[0] for _ in range(500)]
-    rows = (f"({one!r}, {-draw.random() * 10.0 ** draw.randrange(-300, 300)!r})" for one in floats)
+    rows = (f"({value!r}, {-draw.random() * 10.0 ** draw.randrange(-300, 300)!r})" for value in floats)
     source.rows(f"INSERT INTO numbers (f, d) VALUES {','.join(rows)}")
     source.rows("INSERT INTO numbers (d) SELECT POW(10, CAST(id AS SIGNED) - 25) / 3 FROM many WHERE id < 50")

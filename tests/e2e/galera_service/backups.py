@@ -253,8 +253,8 @@ class Agents:
     def named(self, *numbers: int) -> list[Agent]:
         """The same under their members' own names, for commands that stop no member."""
         return [
-            replace(one, member=f"galera-{n}")
-            for n, one in zip(numbers, self.operated(*numbers), strict=True)
+            replace(agent, member=f"galera-{n}")
+            for n, agent in zip(numbers, self.operated(*numbers), strict=True)
         ]
 
     def evidence(self, n: int) -> str:
@@ -312,7 +312,7 @@ def survives_a_crash(agents: Agents) -> None:
 def last_gtid(members: Members, n: int = 1) -> str:
     """The member's last GTID in the cluster's domain."""
     ((gtids,),) = members.sql(n, "SELECT @@gtid_binlog_pos")
-    return next(one for one in str(gtids).split(",") if one.startswith("1-"))
+    return next(gtid for gtid in str(gtids).split(",") if gtid.startswith("1-"))
 
 
 @contextmanager

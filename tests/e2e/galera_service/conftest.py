@@ -19,7 +19,9 @@ def pytest_runtest_call(item: pytest.Function) -> Generator[None, None, None]:
     try:
         yield
     except (Exception, pytest.fail.Exception):
-        for made in {id(one): one for one in item.funcargs.values() if isinstance(one, Members)}.values():
+        for made in {
+            id(fixture): fixture for fixture in item.funcargs.values() if isinstance(fixture, Members)
+        }.values():
             for n in sorted(made.started):
                 item.add_report_section("call", f"messages of galera-{n}", made.evidence(n)[-6000:])
         raise

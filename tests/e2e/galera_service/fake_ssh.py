@@ -52,4 +52,6 @@ def fake_stack(members: Members, patch: pytest.MonkeyPatch, *operations: ModuleT
         patch.setattr(module, "connect", lambda n, **_: nullcontext(FakeServer(members, n)))
         patch.setattr(module, "members_of", lambda _: found)
     patch.setattr(importlib.import_module("providers.galera.sql"), "verified_by", lambda _: "")
-    return cast("Outputs", {"database": {"endpoints": [{"member": one.name, "port": 3306} for one in found]}})
+    return cast(
+        "Outputs", {"database": {"endpoints": [{"member": member.name, "port": 3306} for member in found]}}
+    )

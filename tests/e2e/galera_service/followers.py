@@ -139,7 +139,7 @@ class Followers:
             subprocess.run(["docker", "logs", self.name(n)], capture_output=True, text=True, check=False)
             for n in sorted(self.started)
         )
-        return "\n---\n".join(one.stdout + one.stderr for one in found)
+        return "\n---\n".join(result.stdout + result.stderr for result in found)
 
 
 @contextmanager
@@ -206,12 +206,12 @@ class Shop:
     def progresses(self, on: int | None = None) -> None:
         """Returns after twenty further transactions."""
         begun = len(self.acknowledged)
-        later = lambda: [one for one in self.acknowledged[begun:] if on in (None, one[1])]  # noqa: E731
+        later = lambda: [write for write in self.acknowledged[begun:] if on in (None, write[1])]  # noqa: E731
         eventually("the application writes", lambda: len(later()) >= 20)
 
     @property
     def longest_pause(self) -> float:
-        moments = [one[2] for one in self.acknowledged]
+        moments = [write[2] for write in self.acknowledged]
         return max(later - earlier for earlier, later in pairwise(moments))
 
     def _write(self) -> None:
@@ -231,7 +231,7 @@ class Shop:
 
     def verify(self, login: Login) -> None:
         """Once the writes have stopped: each of the hosts gets every transaction exactly once."""
-        wanted = {one[0] for one in self.acknowledged}
+        wanted = {write[0] for write in self.acknowledged}
 
         def has_all(server: Server) -> bool:
             return wanted <= {row for (row,) in server.rows("SELECT id FROM shop.orders")}

@@ -19,7 +19,7 @@ _OBJECTS = (
 SETUP = (
     "CREATE OR REPLACE DATABASE own",
     "CREATE OR REPLACE DATABASE other",
-    *(one.format(database) for database in ("own", "other") for one in _OBJECTS),
+    *(statement.format(database) for database in ("own", "other") for statement in _OBJECTS),
     "CREATE TABLE other.plain LIKE other.t",
     "DROP USER IF EXISTS fresh",
     "CREATE OR REPLACE USER neighbour",

@@ -73,7 +73,9 @@ class Dice:
 
     def _text(self, *, without: str = "") -> str:
         """Raw in the statement: only quote and backslash are escaped."""
-        text = "".join(one for one in "".join(self._random.sample(TEXTS, 2)) if one not in without)
+        text = "".join(
+            character for character in "".join(self._random.sample(TEXTS, 2)) if character not in without
+        )
         return "'" + text.replace("\\", "\\\\").replace("'", "''") + "'"
 
     def _value(self) -> str:
@@ -135,7 +137,7 @@ class Dice:
         ]
 
     def _rearrange(self, name: str) -> list[str]:
-        free = [one for one in NAMES if one not in self._tables]
+        free = [candidate for candidate in NAMES if candidate not in self._tables]
         if name not in self._versioned and self._random.random() < 0.3:
             return [f"TRUNCATE TABLE {quoted(name)}"]
         columns = self._tables.pop(name)

@@ -92,11 +92,13 @@ class Site:
         """Wait until the replicas have passed the load balancer's health checks."""
         for service in services:
             self.await_apache(service)
-        addresses = [address_of(self.name(one), self.members.prefix) for one in services]
+        addresses = [address_of(self.name(service), self.members.prefix) for service in services]
         servers = Balancers(self.members, self.scratch).servers
         eventually(
             "passed health checks",
-            lambda: all(servers(name).get(one) for name in ("site", "site-files") for one in addresses),
+            lambda: all(
+                servers(name).get(address) for name in ("site", "site-files") for address in addresses
+            ),
         )
 
     def install(self, service: str) -> list[str]:

@@ -51,7 +51,7 @@ def start_nodes(directory: Path) -> None:
         )
         options = (f"--network-alias={NAME}", "--ulimit=nofile=1024:16000")
         start(directory, node, {NODE_COMMAND[-1]: aerospike_conf(conf)}, *options, IMAGE, *NODE_COMMAND)
-    files = {f"/{one.name}": one.read_text() for one in (SCRIPT, PROTOCOL)}
+    files = {f"/{path.name}": path.read_text() for path in (SCRIPT, PROTOCOL)}
     command = ("python3", "/discovery", f"--name={NAME}", f"--metrics-port={METRICS_PORT}")
     start(directory, AGENT, files, Aerospike().agent_image, *command)
 
@@ -68,7 +68,7 @@ def start_prometheus(directory: Path) -> None:
         aerospike_agent=f"{AGENT}:{METRICS_PORT}",
     )
     whole = json.loads(config.configuration(targets, ""))
-    jobs = [one for one in whole["scrape_configs"] if one["job_name"] == "aerospike"]
+    jobs = [config for config in whole["scrape_configs"] if config["job_name"] == "aerospike"]
     files = {
         config.CONFIG: json.dumps(whole | {"alerting": {}, "scrape_configs": jobs}),
         config.ALERTS: hasty_rules(),
@@ -98,10 +98,10 @@ def await_series(what: str, query: str, *expected: tuple[str, str]) -> None:
     def holds() -> bool:
         try:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=10) as answer:
-                found = [one["metric"] for one in json.load(answer)["data"]["result"]]
+                found = [sample["metric"] for sample in json.load(answer)["data"]["result"]]
         except OSError:
             return False
-        return {(one.get("alertname", ""), one.get("instance")) for one in found} == set(expected)
+        return {(labels.get("alertname", ""), labels.get("instance")) for labels in found} == set(expected)
 
     await_condition(f"{what}: {expected}", holds, timeout=240, every=2)
 

@@ -247,7 +247,7 @@ def test_backups_come_by_themselves(backed_up: Members, agents: Agents) -> None:
     eventually("a backup that nobody asked for", lambda: agents.backups(1)[0].at > before, 200)
     eventually(
         "a scheduled restore test",
-        lambda: any(one.proven and one.proven > now for one in agents.backups(1)),
+        lambda: any(backup.proven and backup.proven > now for backup in agents.backups(1)),
         400,
     )
     assert agents.do(1, "ask", "health").count("\tgood\t") >= 2

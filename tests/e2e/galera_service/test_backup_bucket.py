@@ -69,7 +69,7 @@ def test_a_bucket_has_all_that_a_restore_needs_and_damage_in_it_is_found(
         agents.secret("source_s3", READ_ONLY_CREDENTIALS)
         agents.secret("source_repository", f"s3:{storage.url}/shop/a/c")
         agents.secret("source_password", PASSWORD)
-        readers = [replace(one, reads_source=True) for one in agents.named(1, 2, 3)]
+        readers = [replace(agent, reads_source=True) for agent in agents.named(1, 2, 3)]
         extract(readers, read_request([], ["ledger"], "as_a_clone"), to=moment.isoformat(), backup="")
         copied = {row[0] for row in backed_up.sql(1, "SELECT id FROM as_a_clone.rows_")}
         assert copied >= {row for _, row in ledger.acknowledged}

@@ -273,7 +273,7 @@ def test_a_restore_that_cannot_be_replayed_marks_its_window(agents: Agents) -> N
     members.sql(1, "DELETE FROM d.t WHERE id = 1000000")
     assert agents.run(1, "fetch", members.uuid(1), backup, agents.archived())[0] == "1"
     assert "\tfailed\ta restore from" in agents.do(1, "ask", "health")
-    assert [one.id for one in agents.backups(1) if "cannot be replayed" in one.failure] == [backup]
+    assert [backup.id for backup in agents.backups(1) if "cannot be replayed" in backup.failure] == [backup]
     agents.until("a backup", lambda: agents.backups(1)[0].id != backup, 300)
 
 

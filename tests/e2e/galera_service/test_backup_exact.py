@@ -238,7 +238,7 @@ def test_one_statement_of_500_mb_is_replayed_in_the_default_memory(pair: Members
     succeeds(agents, 2, "take")
     pair.sql(1, "UPDATE large.t SET archived = 1", 900)
     eventually(
-        "the log", lambda: max(int(str(one[1])) for one in pair.sql(2, "SHOW BINARY LOGS")) > 500e6, 600
+        "the log", lambda: max(int(str(row[1])) for row in pair.sql(2, "SHOW BINARY LOGS")) > 500e6, 600
     )
     summed = "SELECT archived, COUNT(*), SUM(CRC32(body)) FROM large.t GROUP BY archived"
     gtid = agents.archived()
@@ -274,8 +274,8 @@ def test_a_repository_of_a_release_is_restored_whole(
 
     agents.services = present
     agents.start(1, 2)
-    assert [(one.id, one.at, one.size, one.gtid) for one in agents.backups(1)] == [
-        (one.id, one.at, one.size, one.gtid) for one in listed
+    assert [(backup.id, backup.at, backup.size, backup.gtid) for backup in agents.backups(1)] == [
+        (backup.id, backup.at, backup.size, backup.gtid) for backup in listed
     ]
     for gtid, then in seen.items():
         with agents.fetched(gtid) as restored:

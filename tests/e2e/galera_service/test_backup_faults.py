@@ -222,7 +222,7 @@ def test_an_upgrade_to_another_release_series_begins_with_a_backup(
     backed_up: Members, agents: Agents, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     servers = [{"member": f"galera-{n}", "ssh": {"host": str(n), "privateKey": ""}} for n in (1, 2, 3)]
-    runs = [MemberRun(member=str(one["member"]), release=Release(server="10.11.14")) for one in servers]
+    runs = [MemberRun(member=str(server["member"]), release=Release(server="10.11.14")) for server in servers]
     monkeypatch.setattr(
         backup_first, "connect", lambda target, **_: contextlib.nullcontext(_Server(backed_up, target.host))
     )

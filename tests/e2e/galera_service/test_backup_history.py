@@ -59,7 +59,7 @@ def snapshots(agents: Agents) -> dict[str, str]:
     """The tags of the snapshots in the cluster's timeline, by their ID."""
     restic = "/opt/restic/restic -r /store -p /run/secrets/backup_password --no-lock snapshots --json"
     listed, own = json.loads(docker("exec", agents.name(1), *restic.split())), f"line={line(agents)}."
-    return {one["id"]: tags for one in listed if own in (tags := " ".join(one["tags"]))}
+    return {snapshot["id"]: tags for snapshot in listed if own in (tags := " ".join(snapshot["tags"]))}
 
 
 def is_refused(agents: Agents) -> bool:
@@ -85,8 +85,8 @@ def test_released_stacks_that_share_a_repository_keep_to_their_own_snapshots(
         with agents.fetched("-") as data, data.cursor() as cursor:
             return bool(cursor.execute(f"SHOW DATABASES LIKE '{agents.members.scratch.name}'"))
 
-    for one in sharing:
-        one.members.sql(1, f"CREATE DATABASE {one.members.scratch.name}")
+    for stack in sharing:
+        stack.members.sql(1, f"CREATE DATABASE {stack.members.scratch.name}")
     start(production, old)
     production.await_first_test()
     start(staging, old)
@@ -97,13 +97,13 @@ def test_released_stacks_that_share_a_repository_keep_to_their_own_snapshots(
 
     start(staging, old)
     staging.succeeds(1, "take")
-    for one in (staging, production, staging, production):
-        archive(one)
-    for one in sharing:
-        start(one, new)
+    for stack in (staging, production, staging, production):
+        archive(stack)
+    for stack in sharing:
+        start(stack, new)
     ours, theirs = map(snapshots, sharing)
     assert sum("logs" in tags for tags in theirs.values()) > 1, "retention would remove a superseded log"
-    assert [is_refused(one) for one in sharing] == [True, True]
+    assert [is_refused(stack) for stack in sharing] == [True, True]
     assert "backup --take-over" in production.do(1, "ask", "health")
     assert restores_its_own(production), "although the newest backup is staging's"
 
@@ -192,7 +192,7 @@ def test_after_backups_were_off(backed_up: Members, agents: Agents) -> None:
     agents.secret("line", "enabled again")
     agents.start(1, 2)
     agents.until("a backup", lambda: agents.backups(1)[0].id != before, 300)
-    assert "has a gap after" in next(one.gap for one in agents.backups(1) if one.id == before)
+    assert "has a gap after" in next(backup.gap for backup in agents.backups(1) if backup.id == before)
     agents.follow_a_restore()
     survives_a_crash(agents)
 

@@ -60,7 +60,7 @@ def test_a_window_is_compared_with_the_next_backup_and_stays_marked_if_it_differ
     agents.until("a new backup and its test", lambda: "unproven" not in agents.noted(), 300)
     assert agents.noted()["full"] > failed
     newest, *_ = listed = agents.backups(1)
-    (marked,) = [one for one in listed if one.failure]
+    (marked,) = [backup for backup in listed if backup.failure]
     assert (marked.id, marked.until, marked.archived > newest.at) == (sound.id, sound.at, True)
     assert "has failed" in planned(agents.named(1, 2), sound.id, agents.archived()).text
 

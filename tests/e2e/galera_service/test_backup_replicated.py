@@ -93,9 +93,11 @@ def source(backed_up: Members, agents: Agents) -> Iterator[Source]:
     try:
         eventually("the source answers", lambda: bool(backed_up.status(SOURCE)))
         schema = ("CREATE DATABASE {}", "CREATE TABLE {}.orders (id INT PRIMARY KEY)")
-        copied = made.run(*(one.format(database) for database in ("filtered", "far") for one in schema))
+        copied = made.run(
+            *(statement.format(database) for database in ("filtered", "far") for statement in schema)
+        )
         for statement in (
-            *(one.format("far") for one in schema),
+            *(statement.format("far") for statement in schema),
             f"CREATE TABLE mysql.galera_swarm_replication {STATE}",
             "INSERT INTO mysql.galera_swarm_replication VALUES ('phase', 'following')",
             f"CREATE TABLE mysql.galera_swarm_read_only {STATE}",
@@ -166,7 +168,7 @@ def test_backups_stay_whole_while_the_archiving_and_the_replicating_member_chang
         assert rows(data, "SELECT value FROM mysql.galera_swarm_replication") == [("following",)]
     with agents.fetched("backup") as data:
         resumed = parse_position(str(rows(data, "SELECT @@gtid_slave_pos")))[0]
-        numbers = [parse_position(one)[0].number for one in source.orders]
+        numbers = [parse_position(position)[0].number for position in source.orders]
         assert orders(data) == sum(number <= resumed.number for number in numbers)
     assert "gap" not in agents.noted()
 

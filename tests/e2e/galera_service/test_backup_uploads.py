@@ -59,7 +59,7 @@ class Site:
 
     def health(self) -> Health:
         lines = read_health(self.agents.do(1, "ask", "health") + "\t")
-        return next(one for one in lines if one.what == "uploads")
+        return next(report for report in lines if report.what == "uploads")
 
     def becomes(self, state: str) -> None:
         self.agents.until(f"the state {state}", lambda: self.health().state == state, 180)
@@ -134,7 +134,7 @@ def test_a_deleted_file_comes_back_from_an_earlier_moment(site: Site) -> None:
 
 def test_the_database_is_still_restorable(site: Site) -> None:
     site.agents.succeeds(1, "prove", "-")
-    assert {one.id for one in site.agents.backups(1)}.isdisjoint(site.backups())
+    assert {backup.id for backup in site.agents.backups(1)}.isdisjoint(site.backups())
 
 
 def test_the_second_copy_restores_the_uploads_unless_it_is_damaged(

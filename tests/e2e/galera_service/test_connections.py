@@ -49,7 +49,7 @@ def exhausted(members: Members, n: int, user: str = "root") -> Iterator[None]:
     thread = threading.Thread(target=crowd)
     thread.start()
     try:
-        eventually("error 1040", lambda: any("Too many connections" in one for one in refusals))
+        eventually("error 1040", lambda: any("Too many connections" in refusal for refusal in refusals))
         eventually("the member notices", lambda: bool(members.inside(n, f"cat {CROWDED}")))
         yield
         assert "Too many connections" in refusals[-1]

@@ -243,7 +243,7 @@ def load(members: Members, scripts: Sequence[tuple[int, str]]) -> Iterator[list[
                         pass
                     done[index] += 1
 
-    threads = [threading.Thread(target=repeat, args=(index, *one)) for index, one in enumerate(scripts)]
+    threads = [threading.Thread(target=repeat, args=(index, *script)) for index, script in enumerate(scripts)]
     for thread in threads:
         thread.start()
     try:
@@ -286,7 +286,7 @@ def test_ddl_on_a_table_that_was_read_keeps_the_snapshot(
         readings = checksums.read_rows(reader, [tables["`app`.`early`"], tables["`app`.`late`"]])
         assert not next(readings).failure
         app("TRUNCATE early")
-        assert [one.failure for one in readings] == [""]
+        assert [reading.failure for reading in readings] == [""]
 
 
 #: Run on galera-2 alone: what has to be named for it.
@@ -377,7 +377,9 @@ def test_a_voted_out_writer_keeps_its_data_and_reports_until_acknowledged(
     assert "precious" in cluster.in_volume(1, SALVAGE.format(time=incident.time))
 
     repair.acknowledge(outputs, "", delete_data=False, confirm=lambda _: False)
-    assert [(one.is_new, one.data) for one in findings(cluster, 1).incidents] == [(False, "kept")]
+    assert [(incident.is_new, incident.data) for incident in findings(cluster, 1).incidents] == [
+        (False, "kept")
+    ]
     repair.acknowledge(outputs, "galera-1", delete_data=True, confirm=lambda _: True)
     assert cluster.inside(1, f"ls {NOTES}/voted-out") == ""
 

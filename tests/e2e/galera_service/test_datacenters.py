@@ -85,7 +85,9 @@ def test_the_sites_are_far_apart(sites: Sites) -> None:
 
 
 def test_each_server_runs_with_its_segment_and_the_wan_options(sites: Sites) -> None:
-    wanted = dict(one.split("=") for one in WAN_ENVIRONMENT["GALERA_PROVIDER_OPTIONS"].split(";") if one)
+    wanted = dict(
+        option.split("=") for option in WAN_ENVIRONMENT["GALERA_PROVIDER_OPTIONS"].split(";") if option
+    )
     for n, segment in SEGMENTS.items():
         ((text,),) = sites.members.sql(n, "SELECT @@wsrep_provider_options")
         options = dict(re.findall(r"([\w.]+) = ([^;]*)", str(text)))

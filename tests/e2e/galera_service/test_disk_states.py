@@ -191,8 +191,8 @@ def test_all_crash_before_a_create_select_is_applied(three: Members, after_faile
             three.sql(1, "CREATE TABLE d.t (id INT PRIMARY KEY)")
         for n in (1, 2, 3):
             three.root_client(n, f"SET wsrep_sync_wait = 1; SELECT 1 FROM d.t LIMIT 1; {STORE_POSITION}")
-    with three.connection(1, 60) as one, three.connection(2, 60) as two:
-        for dump in (one, two):
+    with three.connection(1, 60) as connection, three.connection(2, 60) as two:
+        for dump in (connection, two):
             dump.query("FLUSH TABLES WITH READ LOCK")
         copy_table(three, 3)
         three.kill(1, 2, 3)
@@ -214,8 +214,8 @@ def test_an_earlier_create_select_costs_no_sst(three: Members) -> None:
 
 def leave_rows_on_the_third(members: Members) -> None:
     """All crash, and only galera-3 has applied five acknowledged rows."""
-    with members.connection(1, 60) as one, members.connection(2, 60) as two:
-        for dump in (one, two):
+    with members.connection(1, 60) as connection, members.connection(2, 60) as two:
+        for dump in (connection, two):
             dump.query("FLUSH TABLES WITH READ LOCK")
         add_five_rows(members, 3)
         members.kill(1, 2, 3)
@@ -358,7 +358,7 @@ def test_inconsistent_data_is_never_overwritten_without_a_copy(members: Members)
         vote_out_the_third(members, -1)
         override(members, overrides.discard, named="galera-3")
         members.synced(1, 2, 3)
-        assert ["no room" in one.data for one in incidents(members, 3)] == [True]
+        assert ["no room" in incident.data for incident in incidents(members, 3)] == [True]
         make_room(members, 3)
 
         vote_out_the_third(members, -2)

@@ -64,13 +64,13 @@ def test_an_overloaded_writer_keeps_its_sessions(balancers: Balancers) -> None:
     docker("update", "--cpus", "0.25", members.name(1))
     try:
         with ThreadPoolExecutor(len(sessions)) as pool:
-            for one in sessions:
-                pool.submit(one.query, busy)
+            for session in sessions:
+                pool.submit(session.query, busy)
     finally:
         docker("update", "--cpus", "2", members.name(1))
     assert all(map(is_alive, sessions)), docker("logs", balancers.name(1))[-3000:]
-    for one in sessions:
-        one.close()
+    for session in sessions:
+        session.close()
 
 
 def test_a_reader_that_is_far_behind_leaves_the_pool(balancers: Balancers) -> None:

@@ -78,7 +78,9 @@ def test_our_statements_leave_no_password(pair: Members, read: Read, monkeypatch
     for n, kind in ((1, "audit"), (2, "audit"), (1, "slow"), (2, "slow")):
         # No setting keeps an applier's statements, which hold hashes, out of the slow log.
         secrets = words if (n, kind) == (2, "slow") else [*words, *map(password_hash, words)]
-        assert [line for line in read(n, kind).splitlines() if any(one in line for one in secrets)] == []
+        assert [
+            line for line in read(n, kind).splitlines() if any(secret in line for secret in secrets)
+        ] == []
 
 
 def test_logs_survive_a_new_container_and_an_sst_and_stay_on_their_member(pair: Members, read: Read) -> None:
@@ -111,7 +113,7 @@ def test_both_logs_are_rotated_and_read_in_order(pair: Members, read: Read) -> N
             eventually("a rotation", lambda: int(pair.inside(1, size, check=False) or LIMIT) < LIMIT)  # noqa: B023
         cursor.execute(f"SELECT 'entry {written} '")
     for kind in ("slow", "audit"):
-        numbers = [int(one) for one in re.findall(r"entry (\d+) ", read(1, kind))]
+        numbers = [int(number) for number in re.findall(r"entry (\d+) ", read(1, kind))]
         assert 0 < numbers[0] < written - 1000
         assert numbers == list(range(numbers[0], written + 1))
     assert pair.status(1)["wsrep_last_committed"] == position, "a rotation is not replicated"

@@ -107,7 +107,7 @@ def test_dropped_tables_are_found_restored_and_moved_back(pair: Members, agents:
 
     (found,) = search(agents.named(1, 2), "drop table shop.orders")
     assert (found.gtid, abs(found.time.timestamp() - time.time()) < 600) == (dropped, True)
-    listed = [one.statement for one in search(agents.named(1, 2), "", "1 hour ago")]
+    listed = [match.statement for match in search(agents.named(1, 2), "", "1 hour ago")]
     assert listed[:2] == [found.statement, "CREATE USER finder IDENTIFIED BY ***"]
 
     tables = ["shop.orders", "shop.items", "audit.countries"]
@@ -153,7 +153,7 @@ def test_tables_that_show_create_table_misstates_come_back_exactly(
                 "SELECT *, f + 0e0, hidden FROM {}.defaults",
                 "SELECT * FROM {}.labels",
             )
-            found.append([pair.sql(n, one.format(database)) for one in selects])
+            found.append([pair.sql(n, statement.format(database)) for statement in selects])
         assert found[0] == found[1]
 
 

@@ -109,9 +109,9 @@ def test_up_and_other_commands_still_work(pair: Members, monkeypatch: pytest.Mon
             "user": "app",
             "host": "%",
             "password": "word",
-            "grants": [{"on": "*.*", "privileges": [one]}],
+            "grants": [{"on": "*.*", "privileges": [privilege]}],
         }
-        for one in ("ALL", "SELECT")
+        for privilege in ("ALL", "SELECT")
     )
     provider.create(admin)
     await_answer(pair, MARKED, "app,root,standby")

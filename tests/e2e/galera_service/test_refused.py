@@ -39,7 +39,7 @@ def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReques
 
 
 def set_up(root: Connection, privileges: Sequence[str]) -> None:
-    granted = [f"GRANT {one} ON own.* TO app" for one in privileges]
+    granted = [f"GRANT {privilege} ON own.* TO app" for privilege in privileges]
     for statement in (*SETUP, "CREATE OR REPLACE USER app IDENTIFIED BY 'word'", *granted):
         rows(root, statement)
 

@@ -105,13 +105,13 @@ def repeating(*work: tuple[Login, Callable[[Server], object]]) -> Iterator[None]
                 step(session)
 
     with ThreadPoolExecutor(len(work)) as pool:
-        running = [pool.submit(run, *one) for one in work]
+        running = [pool.submit(run, *job) for job in work]
         try:
             yield
         finally:
             stop.set()
-    for one in running:
-        one.result()
+    for future in running:
+        future.result()
 
 
 def transfer(session: Server) -> None:
@@ -201,10 +201,10 @@ def small(source: Source) -> Source:
     source.sql(
         *("DROP DATABASE IF EXISTS small", "CREATE DATABASE small", "USE small"),
         *(
-            f"CREATE TABLE {one} (id INT PRIMARY KEY, x VARCHAR(9), y VARCHAR(9), f FLOAT)"
-            for one in "abcdef"
+            f"CREATE TABLE {name} (id INT PRIMARY KEY, x VARCHAR(9), y VARCHAR(9), f FLOAT)"
+            for name in "abcdef"
         ),
-        *(f"INSERT INTO {one} VALUES (1, '{one}', '', 1.0000001), (2, 'p', 'q', 0)" for one in "abcdef"),
+        *(f"INSERT INTO {name} VALUES (1, '{name}', '', 1.0000001), (2, 'p', 'q', 0)" for name in "abcdef"),
         "CREATE VIEW v AS SELECT 1",
     )
     return source
@@ -245,7 +245,7 @@ def test_planted_differences_are_found(small: Source, cluster: Members) -> None:
         assert [text.partition(":")[0] for text in compared(["small"]).differences] == [
             "procedure `small`.`p` exists only in the cluster",
             "view `small`.`v` is missing in the cluster",
-            *(f"table `small`.`{one}` has 2 rows on both sides, but their values differ" for one in "abcd"),
+            *(f"table `small`.`{name}` has 2 rows on both sides, but their values differ" for name in "abcd"),
             "table `small`.`e` has 2 rows on the source and 1 in the cluster",
             "the columns of table `small`.`f` have another order in the cluster",
             "column `x` of table `small`.`f` is defined differently in the cluster",
@@ -273,7 +273,7 @@ def test_tables_altered_during_a_comparison_are_not_compared(small: Source, clus
     with replica(small, cluster, position) as compared:
         comparison = compared(["small"], alter)
     assert [text.partition(",")[0] for text in comparison.differences] == [
-        f"table `small`.`{one}` was not compared" for one in "cde"
+        f"table `small`.`{name}` was not compared" for name in "cde"
     ]
     assert (comparison.tables, comparison.rows) == (3, 6)
 
@@ -335,7 +335,7 @@ def test_the_caller_can_stop_a_copy(small: Source, cluster: Members, monkeypatch
 
     with stuck_in_a_table(small, cluster, monkeypatch), pytest.raises(InterruptedError):
         copy(small, cluster, ["small"], stop)
-    assert [one for one in threading.enumerate() if one.name == "copy"] == []
+    assert [thread for thread in threading.enumerate() if thread.name == "copy"] == []
 
 
 def test_a_copy_gives_way_to_ddl(small: Source, cluster: Members, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -388,7 +388,7 @@ def test_snapshots_of_a_galera_node_match_their_positions(cluster: Members) -> N
             session.rows("INSERT INTO counted.rows_ VALUES ()")
 
     def surplus(position: Position) -> int:
-        (gtid,) = (one for one in position.gtids.split(",") if one.startswith("1000-"))
+        (gtid,) = (gtid for gtid in position.gtids.split(",") if gtid.startswith("1000-"))
         return int(gtid.rpartition("-")[2]) - int(session.value("SELECT COUNT(*) FROM counted.rows_"))
 
     cluster.sql(1, "CREATE DATABASE counted")

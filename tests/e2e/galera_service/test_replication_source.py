@@ -58,7 +58,7 @@ def session(pair: Members, n: int, user: str = "root", password: str = "") -> Se
 
 def errors(source: Source, pair: Members, *wanted: str) -> str:
     with source.login.connect() as theirs, session(pair, 1) as ours:
-        return "\n".join(one.text for one in examine(theirs, ours, wanted) if not one.is_warning)
+        return "\n".join(finding.text for finding in examine(theirs, ours, wanted) if not finding.is_warning)
 
 
 def sync(source: Source, pair: Members, ours: Sequence[str] = (), *wanted: str) -> Accounts:
@@ -83,7 +83,7 @@ def test_the_documented_privileges_pass_the_check_and_allow_a_cutover(
         "CREATE VIEW fine.v AS SELECT COUNT(*), MAX(ST_X(p)), 'no_call(' FROM fine.t",
     )
     with source.login.connect() as theirs, session(pair, 1) as ours, source.root.connect() as client:
-        texts = [one.text for one in examine(theirs, ours, ["fine"])]
+        texts = [finding.text for finding in examine(theirs, ours, ["fine"])]
         usual = ("Avoid schema", "The source accepts larger", "After a power cut", "Applications will notice")
         assert [text for text in texts if not text.startswith(usual)] == []
         switch = "super_read_only" if kind == MYSQL else "read_only"
@@ -150,7 +150,10 @@ def test_all_problems_of_a_source_are_reported_at_once(pair: Members) -> None:
         "lacks TRIGGER or EVENT": True,
         "fire them: bad.fires.": True,
     }.items():
-        assert [one.is_warning for one in findings if part in one.text] == [is_warning], (part, findings)
+        assert [finding.is_warning for finding in findings if part in finding.text] == [is_warning], (
+            part,
+            findings,
+        )
 
 
 #: A table that MariaDB cannot take from MySQL, the words that refuse it, and the suggested fix.

@@ -64,14 +64,14 @@ def test_the_locks_of_a_lost_load_balancer_or_client_are_freed_and_no_others(bal
     slow_reader.execute("SET net_write_timeout = 600")
     slow_reader.execute("SELECT REPEAT('x', 10000) FROM seq_1_to_3000")
     waiting = "SELECT COUNT(*) FROM information_schema.processlist WHERE state = 'User lock'"
-    ports = ",".join(str(one._sock.getsockname()[1]) for one in of_lost_client)
+    ports = ",".join(str(session._sock.getsockname()[1]) for session in of_lost_client)
     with ThreadPoolExecutor() as pool, ExitStack() as faults:
         with members.connection(1, 60) as gate:
             gate.query("DO GET_LOCK('a', 0), GET_LOCK('b', 0)")
             pool.submit(behind_lost[1].query, "DO GET_LOCK('a', 100)")
             pool.submit(of_lost_client[1].query, "DO GET_LOCK('b', 100)")
-            for one in (behind_lost[1], of_lost_client[1]):
-                faults.callback(one._sock.shutdown, socket.SHUT_RD)  # ends its thread
+            for session in (behind_lost[1], of_lost_client[1]):
+                faults.callback(session._sock.shutdown, socket.SHUT_RD)  # ends its thread
             eventually("two running statements", lambda: members.sql(1, waiting) == ((2,),))
             faults.enter_context(cut_off(balancers.name(2)))
             faults.enter_context(cut_off(balancers.name(1), f"-p tcp -m multiport --ports {ports}"))
@@ -100,13 +100,13 @@ def test_the_next_writer_starts_when_the_writer_ports_sessions_have_ended(balanc
     busy, report = holder(first, 8), holder(replace(first, port=6447), 9)
     # Neither client awaits its answer. Unlike SLEEP, a wait for a row lock does not notice a lost client.
     running, reading = holder(first, 7), holder(replace(first, port=6447), 2)
-    for one in (running, reading):
-        one.query("SET innodb_lock_wait_timeout = 600")
-        one._execute_command(COMMAND.COM_QUERY, "SELECT n FROM stock WHERE id = 9 FOR UPDATE")
+    for session in (running, reading):
+        session.query("SET innodb_lock_wait_timeout = 600")
+        session._execute_command(COMMAND.COM_QUERY, "SELECT n FROM stock WHERE id = 9 FOR UPDATE")
     members.sql(1, "SET GLOBAL read_only = OFF")
     other = replace(balancers, endpoints=[second])
     print(f"handed over in {eventually('the writer', lambda: other.writers() == {'galera-1'}):.1f} s")
-    assert [is_alive(one) for one in (busy, idle, report)] == [False, False, True]
+    assert [is_alive(session) for session in (busy, idle, report)] == [False, False, True]
     await_free(members, 2, 7, 8)
     report.close()
     assert reading._read_query_result() == 1
@@ -130,7 +130,9 @@ def test_no_lock_of_hikaricp_has_two_holders(balancers: Balancers, direct: list[
         return [pools.Tenure(pools.LEADER, *key, until) for key, until in latest.items()]
 
     def leads_on(n: int) -> bool:
-        return any(one.member == f"galera-{n}" and one.until > one.since + 2 for one in tenures()[-1:])
+        return any(
+            tenure.member == f"galera-{n}" and tenure.until > tenure.since + 2 for tenure in tenures()[-1:]
+        )
 
     sysbench.build(HIKARI, source)
     try:
@@ -143,7 +145,7 @@ def test_no_lock_of_hikaricp_has_two_holders(balancers: Balancers, direct: list[
                 "-XX:TieredStopAtLevel=1",
                 "/source/Leaders.java",
             ),
-            *(f"jdbc:mariadb://{one.host}:{one.port}/{login}" for one in balancers.endpoints),
+            *(f"jdbc:mariadb://{endpoint.host}:{endpoint.port}/{login}" for endpoint in balancers.endpoints),
         )
         for n in (1, 2, 1):
             move_writes(balancers, n)

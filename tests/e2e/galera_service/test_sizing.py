@@ -50,7 +50,7 @@ def test_the_server_has_the_sizes_and_the_users_options_win(sized: Members) -> N
     asked = "@@innodb_log_file_size, @@wsrep_slave_threads, @@table_definition_cache, @@table_open_cache"
     assert sized.sql(2, f"SELECT {asked}") == ((256 << 20, 6, 512, 1234),)
     ((text,),) = sized.sql(2, "SELECT @@wsrep_provider_options")
-    running = dict(one.strip().partition(" = ")[::2] for one in str(text).split(";"))
+    running = dict(option.strip().partition(" = ")[::2] for option in str(text).split(";"))
     assert set(CHOSEN) == set(provider_options.ALLOWED)
     wanted = CHOSEN | {"gcache.size": "512M", "evs.suspect_timeout": "PT5S", "pc.recovery": "false"}
     assert {key: running.get(key) for key in wanted} == wanted

@@ -242,7 +242,7 @@ def test_writes_that_return_to_a_thawed_member_take_their_sessions_along(balance
     try:
         eventually("the end of the session with the other one", lambda: not is_alive(held))
     finally:
-        print(*(members.evidence(one)[-1500:] for one in (1, 2, 3)), sep="\n---\n")
+        print(*(members.evidence(number)[-1500:] for number in (1, 2, 3)), sep="\n---\n")
 
 
 def test_without_load_balancers_a_member_stops_at_once(members: Members) -> None:

@@ -55,7 +55,9 @@ def test_the_command_of_the_manual_brings_them_back(running_sandbox: None, tmp_p
             give_an_ended_one(cluster, tmp_path)
             await_condition(
                 "etcd's refusal",
-                lambda: all("etcd does not answer" in cluster.evidence(one, 30) for one in cluster.members),
+                lambda: all(
+                    "etcd does not answer" in cluster.evidence(member, 30) for member in cluster.members
+                ),
                 timeout=240,
             )
             run = stack.start("up", "--yes", "--skip-preview")

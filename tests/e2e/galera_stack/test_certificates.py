@@ -73,7 +73,7 @@ def test_a_certificate_of_ones_own_comes_and_goes_without_a_restart(
 
     bring()
     assert "but no name of this stack" in " ".join(stack.up(check=False).stdout.split())
-    bring(*(one.host for one in cluster.endpoints))
+    bring(*(endpoint.host for endpoint in cluster.endpoints))
     stack.up()
     await_condition("ours", lambda: believes(cluster, own.certificate), timeout=30)
     assert stack.outputs()["databaseAuthority"] == own.certificate
@@ -124,7 +124,7 @@ def test_certificates_that_have_all_expired_are_renewed_by_one_up(
     all_ended(stack, cluster, tmp_path, "members")
     await_condition(
         "one that is alone, and that nobody reaches",
-        lambda: any(cluster.status(one).get("wsrep_cluster_size") == "1" for one in cluster.members),
+        lambda: any(cluster.status(member).get("wsrep_cluster_size") == "1" for member in cluster.members),
         timeout=120,
     )
     assert not cluster.synced()

@@ -68,7 +68,9 @@ def test_up_restores_a_removed_service_with_all_members(stack: Stack, cluster: C
     on_manager(cluster, "docker service rm galera")
     running = "docker ps -q --filter label=com.docker.swarm.service.name=galera"
     await_condition(
-        "stopped members", lambda: not any(cluster.on(one, running) for one in cluster.members), PATIENCE
+        "stopped members",
+        lambda: not any(cluster.on(member, running) for member in cluster.members),
+        PATIENCE,
     )
     in_project = Path(shutil.copy(stack.config_file, ROOT / f"Pulumi.{stack.name}.yaml"))
     try:
@@ -128,12 +130,12 @@ def test_certificates_of_equal_members_have_expired(
 def test_one_member_killed_then_all(cluster: Cluster) -> None:
     with witnessed(cluster) as witness:
         cluster.kill(cluster.members[1])
-        one = cluster.await_synced(PATIENCE)
+        status = cluster.await_synced(PATIENCE)
         cluster.kill(*cluster.members)
         whole = cluster.await_synced(PATIENCE)
     assert histories(cluster) == {cluster.uuid}
     pause = witness.longest_pause_seconds
-    print(f"one killed: {one:.1f} s to all Synced; all: {whole:.1f} s, {pause:.1f} s without a write")
+    print(f"one killed: {status:.1f} s to all Synced; all: {whole:.1f} s, {pause:.1f} s without a write")
 
 
 def test_a_frozen_server_loses_its_entry_and_comes_back(cluster: Cluster) -> None:
@@ -177,7 +179,7 @@ def test_without_etcd_members_join_and_none_bootstraps(cluster: Cluster) -> None
             for member in cluster.members:
                 refusal = functools.partial(says, cluster, member, "etcd does not answer")
                 await_condition(f"the refusal of {member.name}", refusal, timeout=120)
-            assert not any(cluster.status(one).get("wsrep_cluster_status") for one in cluster.members)
+            assert not any(cluster.status(member).get("wsrep_cluster_status") for member in cluster.members)
         finally:
             on_manager(cluster, f"docker service scale --detach {stores.format(1)}")
         back = cluster.await_synced(PATIENCE)
@@ -201,7 +203,7 @@ def test_a_replaced_server_carries_a_member_again(stack: Stack, cluster: Cluster
     ids = [server["id"] for server in stack.outputs()["servers"]]
     assert [old != new for old, new in zip(before, ids, strict=True)] == [False, True, False]
     now = Cluster.of(stack.outputs())
-    assert [one.name for one in now.members] == [one.name for one in cluster.members]
+    assert [member.name for member in now.members] == [member.name for member in cluster.members]
     assert synced(now.endpoints, now.password)
     assert histories(now) == {cluster.uuid}
     for member in now.members:

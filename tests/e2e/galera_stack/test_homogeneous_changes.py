@@ -58,8 +58,10 @@ def test_five_become_seven_by_a_second_service_while_a_change_rolls(stack: Stack
         sizes = sizes_seen_during_up(stack, cluster)
     assert sizes <= {"4", "5", "6", "7"}, "one at a time is away"
     grown = Cluster.of(stack.outputs())
-    assert [one.name for one in grown.members[:5]] == [f"galera-equal-{number}" for number in range(1, 6)]
-    assert [(one.name, one.endpoint.port) for one in grown.members[5:]] == [
+    assert [member.name for member in grown.members[:5]] == [
+        f"galera-equal-{number}" for number in range(1, 6)
+    ]
+    assert [(member.name, member.endpoint.port) for member in grown.members[5:]] == [
         ("galera-scale-equal-2", 3307),
         ("galera-scale-equal-3", 3307),
     ]
@@ -79,7 +81,7 @@ def test_members_and_servers_leave_one_by_one_from_the_top(stack: Stack, cluster
     with witnessed(staying):
         assert sizes_seen_during_up(stack, staying) == {"7", "6", "5", "4", "3"}
         staying.await_synced(PATIENCE)
-    assert set(registered(staying)) == {one.name for one in staying.members}
+    assert set(registered(staying)) == {member.name for member in staying.members}
     assert stack.changes() == {}
 
 
@@ -104,13 +106,13 @@ def test_consul_names_equal_members_that_are_synced(stack: Stack, cluster: Clust
     with witnessed(cluster):
         stack.up(timeout=1800)
         cluster.await_synced(PATIENCE)
-    everyone = {one.endpoint.host for one in cluster.members}
+    everyone = {member.endpoint.host for member in cluster.members}
     asked = sorted(everyone)[0]
     await_condition("every name", lambda: names(asked, DB) == everyone, timeout=120)
     *others, last = cluster.members
     with witnessed(cluster):
         with stopped(cluster, last):
-            rest = {one.endpoint.host for one in others}
+            rest = {member.endpoint.host for member in others}
             await_condition("its leaving", lambda: names(asked, DB) == rest, timeout=120)
         cluster.await_synced(PATIENCE)
     await_condition("its return", lambda: names(asked, DB) == everyone, timeout=PATIENCE)

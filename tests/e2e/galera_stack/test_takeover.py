@@ -102,7 +102,11 @@ def volumes_and_networks(cluster: Cluster) -> set[tuple[str, str]]:
         " stat -c '%n %i %w' $(docker volume ls -q | grep -vE '^[0-9a-f]{64}$') &&"
         " docker network ls --filter driver=overlay --format '{{.Name}} {{.ID}}'"
     )
-    return {(one.hostname, line) for one in cluster.members for line in cluster.on(one, listed).splitlines()}
+    return {
+        (member.hostname, line)
+        for member in cluster.members
+        for line in cluster.on(member, listed).splitlines()
+    }
 
 
 def take_over(stack: Stack) -> Ledger:
@@ -165,7 +169,7 @@ def scraped(outputs: dict[str, Any], at: float) -> dict[tuple[str, str], str]:
     """Prometheus' sample of `up` for each job and instance at that time."""
     figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
     found = figures.ask("query", query="up", time=str(at))["result"]
-    return {(one["metric"]["job"], one["metric"]["instance"]): one["value"][1] for one in found}
+    return {(sample["metric"]["job"], sample["metric"]["instance"]): sample["value"][1] for sample in found}
 
 
 def await_all_scraped(outputs: dict[str, Any]) -> None:
@@ -175,8 +179,10 @@ def await_all_scraped(outputs: dict[str, Any]) -> None:
 
     def all_up() -> bool:
         targets = figures.ask("targets")["activeTargets"]
-        failing[:] = [f"{one['labels']} {one['lastError']}" for one in targets if one["health"] != "up"]
-        return any(one["labels"]["job"] == "member" for one in targets) and not failing
+        failing[:] = [
+            f"{target['labels']} {target['lastError']}" for target in targets if target["health"] != "up"
+        ]
+        return any(target["labels"]["job"] == "member" for target in targets) and not failing
 
     try:
         await_condition("all targets up", all_up, 180, 2)

@@ -49,4 +49,6 @@ def test_members_that_have_lost_their_last_view_are_bootstrapped_by_force(
         done = stack.make("force-bootstrap", "YES=1")
         assert done.returncode == 0, done.stdout + done.stderr
         cluster.await_synced()
-    assert {cluster.status(one)["wsrep_cluster_state_uuid"] for one in cluster.members} == {cluster.uuid}
+    assert {cluster.status(member)["wsrep_cluster_state_uuid"] for member in cluster.members} == {
+        cluster.uuid
+    }

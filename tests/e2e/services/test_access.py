@@ -95,6 +95,6 @@ def test_a_new_site_has_limited_privileges_and_a_running_site_keeps_its_own(
     stack.up()
     assert ask(member, password, risky) == [("Y", "Y", "Y")]
     stack.set(
-        "wordpress", {key: one for key, one in stack.config["wordpress"].items() if key != "privileges"}
+        "wordpress", {key: value for key, value in stack.config["wordpress"].items() if key != "privileges"}
     )
     assert [urn for urns in stack.changes().values() for urn in urns if "wordpress" in urn] == []

@@ -68,14 +68,14 @@ def is_one(hosts: list[str]) -> bool:
     """Whether exactly these nodes are one cluster with nothing left to move."""
     seen = [facts(host) for host in hosts]
     return (
-        len({one.get("cluster_key") for one in seen}) == 1
-        and all(number(one, "cluster_size") == len(hosts) for one in seen)
-        and not any(number(one, "migrate_partitions_remaining", 1) for one in seen)
+        len({stats.get("cluster_key") for stats in seen}) == 1
+        and all(number(stats, "cluster_size") == len(hosts) for stats in seen)
+        and not any(number(stats, "migrate_partitions_remaining", 1) for stats in seen)
     )
 
 
 def hosts_of(outputs: dict[str, Any]) -> list[str]:
-    return [str(one["host"]) for one in outputs["aerospike"]["endpoints"]]
+    return [str(endpoint["host"]) for endpoint in outputs["aerospike"]["endpoints"]]
 
 
 def lost(hosts: list[str]) -> int:
@@ -183,7 +183,7 @@ def test_two_become_four_while_another_image_rolls_through_them(stack: Stack) ->
     assert lost(hosts) == 0
     await_condition(
         "every node to learn of the three others",
-        lambda: all(len(seeds_of(one)) == 3 for one in hosts),
+        lambda: all(len(seeds_of(host)) == 3 for host in hosts),
         timeout=60,
     )
     label = "label=com.docker.swarm.service.name=aerospike-discovery"
@@ -192,14 +192,14 @@ def test_two_become_four_while_another_image_rolls_through_them(stack: Stack) ->
 
 def test_the_loss_of_a_server_is_survived_and_it_comes_back_as_the_same_node(stack: Stack) -> None:
     hosts = hosts_of(stack.outputs())
-    (departed,) = set.intersection(*(set(seeds_of(one)) for one in hosts[:3]))
+    (departed,) = set.intersection(*(set(seeds_of(host)) for host in hosts[:3]))
     assert sandbox("fault", "node", f"{NAME}-4", "crash").returncode == 0
     took = await_condition("a cluster of the other three", lambda: is_one(hosts[:3]), timeout=60)
     assert lost(hosts[:3]) == 0
     print(f"server lost: one cluster of three with all copies after {took:.1f} s")
     await_condition(
         "the agent to clear the departed address",
-        lambda: not any(departed in seeds_of(one) for one in hosts[:3]),
+        lambda: not any(departed in seeds_of(host) for host in hosts[:3]),
         timeout=90,
     )
     assert sandbox("fault", "node", f"{NAME}-4", "boot").returncode == 0

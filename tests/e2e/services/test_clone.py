@@ -55,7 +55,7 @@ def on_server(script: str) -> str:
 def test_a_dropped_table_comes_back_as_in_the_tutorial(stack: Stack) -> None:
     def is_tested() -> bool:
         listed = json.loads(run(stack, "backups", "--own", "--json", status=None) or '{"backups": []}')
-        return any(one["restoreTested"] for one in listed["backups"])
+        return any(backup["restoreTested"] for backup in listed["backups"])
 
     await_condition("the first backup and its restore test", is_tested, timeout=600, every=5)
     sql(stack, "CREATE TABLE orders (id INT PRIMARY KEY); INSERT INTO orders VALUES (1), (2)")

@@ -130,14 +130,14 @@ def test_a_replaced_server_gets_all_that_ran_on_it(
     if number == 1:  # the repository is new since the second server was replaced
         assert "the uploads are in backup" in stack.make("backup").stderr
     hostname = before["servers"][number - 1]["hostname"]
-    kept = [one for index, one in enumerate(endpoints_of(before)) if index != number - 1]
+    kept = [endpoint for index, endpoint in enumerate(endpoints_of(before)) if index != number - 1]
     stack.set(f"servers.overrides.{hostname}", {"datacenter": "dal13"})
     stack.set("wordpress.uploads.startEmpty", number == 1)
     with Ledger(kept, password, name=f"replaced_{number}") as ledger:
         stack.up(timeout=1800)
     print(f"{hostname} replaced: {ledger.longest_pause_seconds:.1f} s without a write")
     now = stack.outputs()
-    ids = [[server["id"] for server in one["servers"]] for one in (before, now)]
+    ids = [[server["id"] for server in snapshot["servers"]] for snapshot in (before, now)]
     assert [old != new for old, new in zip(*ids, strict=True)] == [at == number - 1 for at in range(3)]
     assert len(ledger.acknowledged) > 100
     for endpoint in endpoints_of(now):

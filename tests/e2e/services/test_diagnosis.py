@@ -91,7 +91,7 @@ def prometheus(outputs: dict[str, Any]) -> Figures:
 def silences(outputs: dict[str, Any]) -> list[dict[str, Any]]:
     """The oldest first."""
     manager = Figures(url=outputs["monitoring"]["alerts"], password=outputs["monitoringPassword"])
-    return sorted(json.loads(manager.read("api/v2/silences")), key=lambda one: one["startsAt"])
+    return sorted(json.loads(manager.read("api/v2/silences")), key=lambda silence: silence["startsAt"])
 
 
 def seconds_left(silence: dict[str, Any]) -> float:
@@ -164,7 +164,9 @@ def test_a_statement_in_an_alert_stays_text(outputs: dict[str, Any], receivers: 
     urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30).close()
 
     def got(name: str) -> Any:
-        return next((one for one in receivers.accepted[name] if "INSERT" in json.dumps(one)), None)
+        return next(
+            (message for message in receivers.accepted[name] if "INSERT" in json.dumps(message)), None
+        )
 
     await_condition("a message for each service", lambda: all(map(got, SERVICES)), 120)
     assert "INSERT '&lt;!channel&gt; &amp; [pay]" in got("slack")["attachments"][0]["text"]
@@ -185,7 +187,7 @@ def test_top_queries_are_summed_over_the_members(outputs: dict[str, Any]) -> Non
             "SET wsrep_sync_wait = 1; SELECT SLEEP(1), 'a-value' FROM `<b>`",
         )
     listed = json.loads(run("top-queries", "--json"))["queries"]
-    (slow,) = (one for one in listed if "SLEEP" in one["query"])
+    (slow,) = (query for query in listed if "SLEEP" in query["query"])
     assert (slow["database"], slow["calls"], slow["seconds"] >= 3) == ("demo", 3, True)
     assert "a-value" not in slow["query"]
     assert "SHOW" not in json.dumps(listed), "the stack's own checks"
@@ -209,7 +211,9 @@ def test_no_secret_is_in_a_report(outputs: dict[str, Any], receivers: FakeReceiv
     assert PASSWORD in leaked
     run("report", "--file", str(tmp_path / "report.tar.gz"))
     with tarfile.open(tmp_path / "report.tar.gz") as archive:
-        files = {one.name.partition("/")[2]: archive.extractfile(one).read().decode() for one in archive}
+        files = {
+            member.name.partition("/")[2]: archive.extractfile(member).read().decode() for member in archive
+        }
     ssh_key = (ROOT / outputs["access"]["keyFile"]).read_text()
     hidden = [
         *leaked,
@@ -235,24 +239,26 @@ def test_planned_restarts_are_not_counted(outputs: dict[str, Any]) -> None:
 
 def test_the_test_alert_resolves(outputs: dict[str, Any], receivers: FakeReceivers) -> None:
     events = receivers.accepted["pagerDuty"]
-    (incident,) = {one["dedup_key"] for one in events if "Test alert" in one["payload"]["summary"]}
+    (incident,) = {event["dedup_key"] for event in events if "Test alert" in event["payload"]["summary"]}
     resolves = (incident, "resolve")
     await_condition(
-        "its end", lambda: resolves in [(one["dedup_key"], one["event_action"]) for one in events], 240
+        "its end", lambda: resolves in [(event["dedup_key"], event["event_action"]) for event in events], 240
     )
 
 
 def test_patch_silences_one_server_even_if_that_runs_alertmanager(outputs: dict[str, Any]) -> None:
     for host in outputs["servers"]:  # no updates from Debian
         on_node(host["hostname"], "rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*")
-    server, before = outputs["monitoring"]["server"], {one["id"] for one in silences(outputs)}
+    server, before = outputs["monitoring"]["server"], {silence["id"] for silence in silences(outputs)}
     output = run("patch", "--reboot", "--server", server)
     assert "1 rebooted" in output
     (silence,) = (
-        one for one in silences(outputs) if one["id"] not in before and one["status"]["state"] == "active"
+        silence
+        for silence in silences(outputs)
+        if silence["id"] not in before and silence["status"]["state"] == "active"
     )
     assert silence["comment"] == "planned work: galera-swarm patch"
-    assert {one["name"]: one["value"] for one in silence["matchers"]}["server"] == f"{server}|"
+    assert {matcher["name"]: matcher["value"] for matcher in silence["matchers"]}["server"] == f"{server}|"
     assert seconds_left(silence) <= SETTLE_SECONDS
 
 

@@ -29,7 +29,9 @@ LIFE = timedelta(minutes=10)
 
 def test_certificates_near_their_expiry_are_renewed_member_by_member(stack: Stack, keys: Keys) -> None:
     where = addresses(stack)
-    endpoints = {(urlsplit(one).hostname or "", urlsplit(one).port or 0) for one in keys.endpoints}
+    endpoints = {
+        (urlsplit(endpoint).hostname or "", urlsplit(endpoint).port or 0) for endpoint in keys.endpoints
+    }
     endpoints |= {(address, 8501) for address in where.values()}
     before = {endpoint: ssl.get_server_certificate(endpoint, timeout=10) for endpoint in endpoints}
     stack.edit_state(_ends_tomorrow)
@@ -121,15 +123,18 @@ def _signed_until(stack: Stack, end: datetime) -> Callable[[dict[str, Any]], Non
     """
     state = json.loads(stack.run("export", "--show-secrets").stdout)["deployment"]["resources"]
     outs = {
-        one["urn"]: {key: _plain(value) for key, value in one.get("outputs", {}).items()} for one in state
+        resource["urn"]: {key: _plain(value) for key, value in resource.get("outputs", {}).items()}
+        for resource in state
     }
     begins = datetime.now(UTC).replace(microsecond=0) - timedelta(days=1)
     roots = {
-        one["authority_id"]: (
-            self_signed(one["private_key"], one["common_name"], begins=begins, ends=end),
-            one["private_key"],
+        certificate["authority_id"]: (
+            self_signed(certificate["private_key"], certificate["common_name"], begins=begins, ends=end),
+            certificate["private_key"],
         )
-        for one in (outs[one["urn"]] for one in state if one["type"].endswith("pki:Authority"))
+        for certificate in (
+            outs[resource["urn"]] for resource in state if resource["type"].endswith("pki:Authority")
+        )
     }
 
     def change(resource: dict[str, Any]) -> None:

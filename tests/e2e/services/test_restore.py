@@ -91,7 +91,7 @@ def last_gtid(cluster: Cluster) -> str:
     with connection, connection.cursor() as cursor:
         cursor.execute("SET SESSION wsrep_sync_wait = 1")
         cursor.execute("SELECT @@gtid_binlog_pos")
-        return next(one for one in str(cursor.fetchone()[0]).split(",") if one.startswith("1-"))
+        return next(gtid for gtid in str(cursor.fetchone()[0]).split(",") if gtid.startswith("1-"))
 
 
 def all_is_as_the_stack_has_it(stack: Stack, outputs: dict[str, Any]) -> None:
@@ -151,7 +151,7 @@ def test_a_new_stack_has_what_the_repository_of_a_lost_one_has(stack: Stack, tmp
         back_up(stack, before)
         kept = more_rows(ledger)
         until = in_store(before)
-        with frozen([one for one in cluster.members if one.hostname == STORE["server"]]):
+        with frozen([member for member in cluster.members if member.hostname == STORE["server"]]):
             docker(
                 "cp", "--archive", f"{node_container(STORE['server'])}:{STORE['path']}", f"{tmp_path}/store"
             )

@@ -64,7 +64,7 @@ def points() -> dict[str, str]:
 
 
 def balancers(stack: Stack) -> list[str]:
-    return [one["host"] for one in stack.outputs()["loadBalancer"]["writer"]]
+    return [endpoint["host"] for endpoint in stack.outputs()["loadBalancer"]["writer"]]
 
 
 def source_setting(stack: Stack) -> dict[str, Any]:
@@ -121,7 +121,7 @@ def switch(old: Stack, new: Stack) -> None:
         assert any("accepts writes." in run(new, "cutover", "--yes", status=None) for _ in range(5))
         shop.progresses(on=1)
     print(f"longest write pause: {shop.longest_pause:.1f} s")
-    sides = [one[1] for one in shop.acknowledged]
+    sides = [write[1] for write in shop.acknowledged]
     assert sides == sorted(sides)
     shop.verify(after)
     assert (refuses_writes(old), refuses_writes(new)) == (True, False)

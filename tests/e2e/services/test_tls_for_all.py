@@ -106,7 +106,11 @@ def all_is_well(stack: Stack, outputs: dict[str, Any]) -> None:
 def pages(outputs: dict[str, Any], without: str = "") -> list[str]:
     """The site's address on each server, or on all but one."""
     found = outputs["wordpress"]["endpoints"]
-    return [f"http://{one['host']}:{int(one['port'])}" for one in found if one["server"] != without]
+    return [
+        f"http://{endpoint['host']}:{int(endpoint['port'])}"
+        for endpoint in found
+        if endpoint["server"] != without
+    ]
 
 
 @dataclass
@@ -164,7 +168,7 @@ def test_everything_works_where_clients_need_tls(
     all_is_well(stack, outputs)
     agent = "docker exec $(docker ps -q --filter name=backup-1)"
     reached = cluster.on(cluster.members[0], f"{agent} /opt/galera-swarm-backup/do ask members")
-    assert sorted(reached.split()) == [one.name for one in cluster.members]
+    assert sorted(reached.split()) == [member.name for member in cluster.members]
 
 
 def test_clear_text_is_served_again_and_refused_again(
