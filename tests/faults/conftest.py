@@ -80,7 +80,7 @@ def measured(request: pytest.FixtureRequest) -> Iterator[list[Figure]]:
     mode = request.node.callspec.params["cluster"]
     found: list[Figure] = []
     yield found
-    request.config.stash[MEASURED] += [replace(one, step=f"{mode}: {one.step}") for one in found]
+    request.config.stash[MEASURED] += [replace(figure, step=f"{mode}: {figure.step}") for figure in found]
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:

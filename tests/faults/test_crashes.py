@@ -131,7 +131,7 @@ def test_all_servers_lose_power_during_an_alter(cluster: Cluster, is_behind: boo
 
     def is_altering() -> bool:
         reached = (first, second) if is_behind else cluster.members
-        return all("copy to tmp" in str(cluster.ask(one, "SHOW PROCESSLIST")) for one in reached)
+        return all("copy to tmp" in str(cluster.ask(member, "SHOW PROCESSLIST")) for member in reached)
 
     with connect(third.endpoint, cluster.password, seconds=60) as dump, ThreadPoolExecutor() as pool:
         if is_behind:
@@ -143,8 +143,8 @@ def test_all_servers_lose_power_during_an_alter(cluster: Cluster, is_behind: boo
             _sandbox("fault", "node", *(member.hostname for member in cluster.members), action)
     cluster.await_recovered(timeout=400)
     _same_history(cluster)
-    assert [cluster.ask(one, "SELECT COUNT(*) FROM d.t") for one in cluster.members] == [[(1005,)]] * 3
-    assert len({cluster.ask(one, "SHOW CREATE TABLE d.t")[0] for one in cluster.members}) == 1
+    assert [cluster.ask(member, "SELECT COUNT(*) FROM d.t") for member in cluster.members] == [[(1005,)]] * 3
+    assert len({cluster.ask(member, "SHOW CREATE TABLE d.t")[0] for member in cluster.members}) == 1
 
 
 def test_all_servers_powered_off_and_on(cluster: Cluster, measured: list[Figure]) -> None:

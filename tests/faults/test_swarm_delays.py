@@ -32,7 +32,9 @@ def killed_together(cluster: Cluster, endpoints: list[Endpoint]) -> tuple[float,
         list(pool.map(kill, cluster.members))
         cluster.await_synced()
         took = time.monotonic() - begun
-    assert {cluster.status(one)["wsrep_cluster_state_uuid"] for one in cluster.members} == {cluster.uuid}
+    assert {cluster.status(member)["wsrep_cluster_state_uuid"] for member in cluster.members} == {
+        cluster.uuid
+    }
     return witness.longest_pause_seconds, took
 
 
@@ -58,8 +60,10 @@ def flap_the_leader(cluster: Cluster, cuts: tuple[int, ...]) -> tuple[list[str],
     The leader is the worst server to lose: it is the one that finds nodes down.
     """
     roles = cluster.on(cluster.members[0], "docker node ls --format '{{.Hostname}} {{.ManagerStatus}}'")
-    (leader,) = (one for one in cluster.members if f"{one.hostname} Leader" in roles.splitlines())
-    others = Cluster([one for one in cluster.members if one is not leader], cluster.password, cluster.uuid)
+    (leader,) = (member for member in cluster.members if f"{member.hostname} Leader" in roles.splitlines())
+    others = Cluster(
+        [member for member in cluster.members if member is not leader], cluster.password, cluster.uuid
+    )
     before = others.containers()
     with witnessed(cluster, others.endpoints) as witness:
         for seconds in cuts:

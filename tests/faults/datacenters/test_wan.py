@@ -44,7 +44,9 @@ def writing(sites: Sites, lost: str = "") -> Iterator[list[Ledger]]:
 
 def await_writes(ledgers: list[Ledger]) -> None:
     enough = [(ledger, len(ledger.acknowledged) + 20) for ledger in ledgers]
-    await_condition("writes", lambda: all(len(one.acknowledged) >= rows for one, rows in enough), timeout=120)
+    await_condition(
+        "writes", lambda: all(len(ledger.acknowledged) >= rows for ledger, rows in enough), timeout=120
+    )
 
 
 def failovers(sites: Sites) -> dict[str, object]:
@@ -78,7 +80,10 @@ def test_ten_minutes_under_load(sites: Sites, measured: list[Figure]) -> None:
             ] += 1
             time.sleep(5)
         after = failovers(sites)
-    rows, errors = sum(len(one.acknowledged) for one in ledgers), sum(len(one.refusals) for one in ledgers)
+    rows, errors = (
+        sum(len(ledger.acknowledged) for ledger in ledgers),
+        sum(len(ledger.refusals) for ledger in ledgers),
+    )
     note = f"round trip {round_trip:.0f} ms; {rows} rows, none lost; {errors} errors"
     pause = max(ledger.longest_pause_seconds for ledger in ledgers)
     measured.append(Figure(step="three datacenters, ten minutes", what=PAUSE, value=pause, note=note))
@@ -93,7 +98,7 @@ def test_the_writers_datacenter_is_lost(sites: Sites, measured: list[Figure]) ->
     with writing(sites, lost) as ledgers:
         with sites.wan.cut_off(lost):
             await_writes(ledgers)
-            assert [sites.cluster.status(one)["wsrep_cluster_size"] for one in others] == ["2", "2"]
+            assert [sites.cluster.status(member)["wsrep_cluster_size"] for member in others] == ["2", "2"]
             pause = max(ledger.longest_pause_seconds for ledger in ledgers)
         took = sites.cluster.await_recovered(timeout=400)
     step, rows = "the writer's datacenter is lost", sum(len(ledger.acknowledged) for ledger in ledgers)

@@ -63,12 +63,16 @@ class Scene:
 def ddl(scene: Scene, behind: Member | None = None) -> Sign:
     cluster = scene.site.cluster
     members = [member for member in cluster.members if member != behind]
-    servers = [one for one in scene.site.servers() if one.name in {member.hostname for member in members}]
+    servers = [
+        server for server in scene.site.servers() if server.name in {member.hostname for member in members}
+    ]
     work = scene.pool.submit(scene.clients.alter_slowly)
     query = (
         "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'ALTER TABLE soak_slow%' AND stage > 0"
     )
-    await_condition("the DDL", lambda: work.done() or all(cluster.ask(one, query) for one in members), 180)
+    await_condition(
+        "the DDL", lambda: work.done() or all(cluster.ask(member, query) for member in members), 180
+    )
     return lambda: [] if work.done() else servers
 
 
@@ -153,4 +157,6 @@ _ALL = (
     member_down,
     member_parked,
 )
-ACTIVITIES: dict[str, Callable[[Scene], Sign]] = {one.__name__.replace("_", "-"): one for one in _ALL}
+ACTIVITIES: dict[str, Callable[[Scene], Sign]] = {
+    activity.__name__.replace("_", "-"): activity for activity in _ALL
+}

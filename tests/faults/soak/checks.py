@@ -47,17 +47,17 @@ def resync_after_failed_ddl(site: Site, record: Record, since: float) -> Iterato
     `status` has to report that, and the operator resyncs the members that contradict the client.
     """
     cluster = site.cluster
-    held = {one.name: contents(one.endpoint, cluster.password).numbers for one in cluster.members}
+    held = {member.name: contents(member.endpoint, cluster.password).numbers for member in cluster.members}
     uneven = frozenset.union(*held.values()) - frozenset.intersection(*held.values())
-    writes = [one for one in record.writes if one.number in uneven]
-    if not writes or not all(one.kind.endswith("ddl") and one.begun > since for one in writes):
+    writes = [write for write in record.writes if write.number in uneven]
+    if not writes or not all(write.kind.endswith("ddl") and write.begun > since for write in writes):
         return
     say(f"  only some members have {writes}")
     try:
         await_condition("its report", lambda: "consistency" in status_of(site)["problems"], 300, every=5)
     except AssertionError:
         yield "the members' schemas differ, and `status` does not report it"
-    wanted = {one.number for one in writes if one.outcome != "refused"}
+    wanted = {write.number for write in writes if write.outcome != "refused"}
     donor = min(held, key=lambda name: len((held[name] & uneven) ^ wanted))
     for name in (name for name in held if held[name] != held[donor]):
         yield from succeeds(site, "resync", "--member", name, "--donor", donor, "--yes")
@@ -67,11 +67,11 @@ def resync_after_failed_ddl(site: Site, record: Record, since: float) -> Iterato
 def members(site: Site, record: Record) -> Iterator[str]:
     cluster = site.cluster
     held = {member.name: contents(member.endpoint, cluster.password) for member in cluster.members}
-    for name, one in held.items():
-        yield from (f"{name} {fault}" for fault in record.faults_of_member(one))
-    everywhere = frozenset.intersection(*(one.numbers for one in held.values()))
+    for name, holding in held.items():
+        yield from (f"{name} {fault}" for fault in record.faults_of_member(holding))
+    everywhere = frozenset.intersection(*(contents.numbers for contents in held.values()))
     if len(set(held.values())) > 1:
-        extra = {name: sorted(one.numbers - everywhere)[:5] for name, one in held.items()}
+        extra = {name: sorted(holding.numbers - everywhere)[:5] for name, holding in held.items()}
         yield f"the members differ; writes that not all have: {extra}"
     if {cluster.status(member).get("wsrep_cluster_state_uuid") for member in cluster.members} - {
         cluster.uuid,

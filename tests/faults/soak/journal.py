@@ -69,10 +69,10 @@ class Journal:
             print(json.dumps(asdict(result)), file=file)
 
     def of(self, pair: tuple[str, str]) -> list[Result]:
-        return [one for one in self.results if tuple(one.name.split(":")[:2]) == pair]
+        return [result for result in self.results if tuple(result.name.split(":")[:2]) == pair]
 
     def open_pairs(self) -> list[tuple[str, str]]:
-        return [pair for pair in PAIRS if not any(one.hit for one in self.of(pair))]
+        return [pair for pair in PAIRS if not any(result.hit for result in self.of(pair))]
 
     def next_plan(self) -> Plan:
         """Of the pairs that have not run, or else of all, one that was tried least often."""
@@ -82,18 +82,21 @@ class Journal:
 
     def report(self) -> str:
         """The latest verdict of each pair, and all findings by area."""
-        latest = {pair: one.verdict for pair in PAIRS for one in self.of(pair)}
+        latest = {pair: result.verdict for pair in PAIRS for result in self.of(pair)}
         rows = [
             ["", *FAULTS],
-            *([one, *(latest.get((one, fault), "-") for fault in FAULTS)] for one in ACTIVITIES),
+            *(
+                [activity, *(latest.get((activity, fault), "-") for fault in FAULTS)]
+                for activity in ACTIVITIES
+            ),
         ]
         lines = [" ".join(cell.ljust(16) for cell in row).rstrip() for row in rows]
         done = len(PAIRS) - len(self.open_pairs())
         lines.append(f"{done} of {len(PAIRS)} pairs have run, in {len(self.results)} rounds")
         for area in ("data", "healing", "locks", "status", "archive"):
             lines += [
-                f"{area}: round {number} ({one.name} on {one.program}): {text}"
-                for number, one in enumerate(self.results, 1)
-                for text in one.findings.get(area, [])
+                f"{area}: round {number} ({result.name} on {result.program}): {text}"
+                for number, result in enumerate(self.results, 1)
+                for text in result.findings.get(area, [])
             ]
         return "\n".join(lines)

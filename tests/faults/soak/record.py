@@ -47,7 +47,7 @@ class Record:
     def __init__(self, file: Path) -> None:
         self._file, self._lock = file, threading.Lock()
         lines = file.read_text().splitlines() if file.exists() else []
-        self._writes = {one["number"]: Write(**one) for one in map(json.loads, lines)}
+        self._writes = {entry["number"]: Write(**entry) for entry in map(json.loads, lines)}
 
     @property
     def writes(self) -> list[Write]:
@@ -71,12 +71,12 @@ class Record:
             print(json.dumps(asdict(write)), file=file)
 
     def acknowledged(self, since: float, until: float = float("inf")) -> int:
-        return sum(one.outcome == "acknowledged" and since <= one.ended <= until for one in self.writes)
+        return sum(write.outcome == "acknowledged" and since <= write.ended <= until for write in self.writes)
 
     def faults_of_member(self, held: Contents) -> list[str]:
         writes = self.writes
-        required = [one for one in writes if one.outcome in ("acknowledged", "found")]
-        forbidden = [one for one in writes if one.outcome in ("refused", "absent")]
+        required = [write for write in writes if write.outcome in ("acknowledged", "found")]
+        forbidden = [write for write in writes if write.outcome in ("refused", "absent")]
         return list(self._faults(held, required, forbidden))
 
     def faults_of_restore(self, held: Contents, second: int) -> list[str]:
@@ -87,36 +87,38 @@ class Record:
         """
         writes, end = self.writes, second + 1
         failed = ("refused", "absent")
-        latest = max([end, *(one.ended for one in writes if one.begun < end and one.outcome not in failed)])
+        latest = max(
+            [end, *(write.ended for write in writes if write.begun < end and write.outcome not in failed)]
+        )
         required = [
-            one
-            for one in writes
-            if 0 < {"acknowledged": one.ended, "found": one.settled}.get(one.outcome, 0) < end
-            and one.kind != "long ddl"
+            write
+            for write in writes
+            if 0 < {"acknowledged": write.ended, "found": write.settled}.get(write.outcome, 0) < end
+            and write.kind != "long ddl"
         ]
-        forbidden = [one for one in writes if one.outcome in failed or one.begun > latest]
+        forbidden = [write for write in writes if write.outcome in failed or write.begun > latest]
         return list(self._faults(held, required, forbidden))
 
     def _faults(self, held: Contents, required: list[Write], forbidden: list[Write]) -> Iterator[str]:
-        if lost := [one for one in required if one.number not in held.numbers]:
+        if lost := [write for write in required if write.number not in held.numbers]:
             yield f"lacks {len(lost)} committed writes: {_some(lost)}"
-        if extra := [one for one in forbidden if one.number in held.numbers]:
+        if extra := [write for write in forbidden if write.number in held.numbers]:
             yield f"has {len(extra)} writes that it must not have: {_some(extra)}"
-        present = [one for one in self.writes if one.number in held.numbers]
+        present = [write for write in self.writes if write.number in held.numbers]
         if len(present) != len(held.numbers):
             yield "has writes that no client sent"
-        if held.balances != balances(one.number for one in present if one.kind == "transfer"):
+        if held.balances != balances(write.number for write in present if write.kind == "transfer"):
             yield "has balances that do not follow from its transfers"
-        if held.totals != {sum(one.number for one in present if one.kind == "large")}:
+        if held.totals != {sum(write.number for write in present if write.kind == "large")}:
             yield "has part of a large transaction"
 
     def settle(self, held: Contents) -> None:
         """Accept what the cluster has now, so that a loss is reported by only one round."""
-        for one in self.writes:
-            is_held = one.number in held.numbers
-            if one.outcome not in (("acknowledged", "found") if is_held else ("refused", "absent")):
-                one.settled = time.time()
-                self.end(one, "found" if is_held else "absent", one.error)
+        for write in self.writes:
+            is_held = write.number in held.numbers
+            if write.outcome not in (("acknowledged", "found") if is_held else ("refused", "absent")):
+                write.settled = time.time()
+                self.end(write, "found" if is_held else "absent", write.error)
 
 
 def balances(transfers: Iterable[int]) -> tuple[int, ...]:
@@ -129,4 +131,4 @@ def balances(transfers: Iterable[int]) -> tuple[int, ...]:
 
 
 def _some(writes: list[Write]) -> str:
-    return ", ".join(f"{one.kind} {one.number} {one.error}".strip() for one in writes[:5])
+    return ", ".join(f"{write.kind} {write.number} {write.error}".strip() for write in writes[:5])

@@ -99,7 +99,7 @@ class Round:
             pools.await_commits([LEADER], PATIENCE_SECONDS // 2)
         except AssertionError as error:
             self._find("locks", [str(error)])
-        say(f"  the leader was on {', '.join(one.member for one in pools.tenures if one.lock == LEADER)}")
+        say(f"  the leader was on {', '.join(held.member for held in pools.tenures if held.lock == LEADER)}")
 
     def _check_backups(self, scene: Scene) -> None:
         activity, has_failed = self.plan.activity, scene.work and scene.work.result().returncode
@@ -141,7 +141,7 @@ class Round:
         victims = servers[: EXTENTS[plan.extent]]
         self.result.hit = self._inject(scene, victims, sign)
         if plan.chance("again").random() < 0.25:
-            victims = [one for one in self.site.servers() if one in victims]
+            victims = [server for server in self.site.servers() if server in victims]
             with suppress(AssertionError):
                 await_condition("the recovery", lambda: bool(processes(victims, DATABASE_SERVER)), 120)
             time.sleep(plan.chance("delay").uniform(0, 8))
@@ -152,12 +152,12 @@ class Round:
         busy: list[Server] = []
         try:
             FAULTS[self.plan.fault](victims, lambda: busy.extend(sign()))
-            say(f"  {self.plan.fault} on {', '.join(one.name for one in victims)}")
+            say(f"  {self.plan.fault} on {', '.join(victim.name for victim in victims)}")
             self._green.append(scene.pool.submit(self._green_status))
             is_brief = self.plan.fault in ("kill", "power-cut")
             time.sleep(self.plan.chance("length").uniform(*((1, 8) if is_brief else (4, 30))))
         finally:
-            undo([one for one in self.site.servers() if one in victims])
+            undo([server for server in self.site.servers() if server in victims])
         return bool(set(busy) & set(victims))
 
     def _green_status(self) -> tuple[float, float] | None:
@@ -208,7 +208,7 @@ class Round:
     def _check_without(self, absent: Member) -> None:
         """The other members recover, keep archiving, and their archive has every write of the round."""
         site, cluster = self.site, self.site.cluster
-        others = replace(cluster, members=[one for one in cluster.members if one != absent])
+        others = replace(cluster, members=[member for member in cluster.members if member != absent])
         await_condition("the other members Synced", others.synced, PATIENCE_SECONDS, every=2)
         others.await_recovered(PATIENCE_SECONDS)
         # After a bootstrap, the present may need a new backup.
@@ -219,7 +219,7 @@ class Round:
         assert not cluster.status(absent), f"{absent.name} did not stay away"
 
     def _check_status(self) -> None:
-        for begun, ended in filter(None, (one.result() for one in self._green)):
+        for begun, ended in filter(None, (future.result() for future in self._green)):
             if not self.record.acknowledged(begun, ended + TIMEOUT_SECONDS):
                 self._find(
                     "status", ["no client could write, and `status` reported no problem of the database"]

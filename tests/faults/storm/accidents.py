@@ -150,16 +150,16 @@ class Accidents:
 
     def _link(self, accident: Accident) -> None:
         """Two members do not reach each other; both reach the third."""
-        one, other = accident.whom
+        first, other = accident.whom
         try:
             address = self.supervised.members.address(other)
         except (AssertionError, KeyError):
             return
         if address:
-            self._in_network(one, f"iptables -w -A INPUT -s {address} -j DROP")
-            self._in_network(one, f"iptables -w -A OUTPUT -d {address} -j DROP")
+            self._in_network(first, f"iptables -w -A INPUT -s {address} -j DROP")
+            self._in_network(first, f"iptables -w -A OUTPUT -d {address} -j DROP")
             time.sleep(accident.lasts)
-            self._in_network(one, "iptables -w -F")
+            self._in_network(first, "iptables -w -F")
 
     def _inside(self, n: int, script: str) -> None:
         docker("exec", self.supervised.members.name(n), "bash", "-c", script, check=False)

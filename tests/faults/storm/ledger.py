@@ -101,7 +101,9 @@ class StormLedger:
                 (int(str(number)), str(entry), int(str(writer)))
                 for number, entry, writer in self.members.sql(n, "SELECT n, entry, writer FROM storm.entries")
             }
-            lost = [one for one in self.acknowledged if (one.number, one.entry, one.writer) not in held]
+            lost = [
+                write for write in self.acknowledged if (write.number, write.entry, write.writer) not in held
+            ]
             assert not lost, (
                 f"galera-{n} lost {len(lost)} of {len(self.acknowledged)} acknowledged rows: {lost[:5]}"
             )
