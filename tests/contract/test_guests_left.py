@@ -32,7 +32,9 @@ def state(cloud: RunningCloud, monkeypatch: pytest.MonkeyPatch) -> list[str]:
             "galera-swarm:servers": {"value": json.dumps(servers), "objectValue": servers, "secret": False},
         }
         if words[:2] == ("stack", "export"):
-            output = {"deployment": {"resources": [{"type": GUEST_TYPE, "id": one} for one in known]}}
+            output = {
+                "deployment": {"resources": [{"type": GUEST_TYPE, "id": guest_id} for guest_id in known]}
+            }
         return json.dumps(output)
 
     monkeypatch.setattr("client.stack.pulumi", fake_pulumi)
@@ -107,7 +109,9 @@ def config_file(cloud: RunningCloud, tmp_path: Path) -> Path:
     cloud_section = {"endpoint": cloud.url, "username": USERNAME, "apiKey": {"secure": "v1:sealed"}}
     sections = {"cloud": cloud_section, "servers": {"domain": "example.com"}}
     file = tmp_path / f"Pulumi.{STACK}.yaml"
-    file.write_text(json.dumps({"config": {f"galera-swarm:{name}": one for name, one in sections.items()}}))
+    file.write_text(
+        json.dumps({"config": {f"galera-swarm:{name}": section for name, section in sections.items()}})
+    )
     return file
 
 

@@ -81,7 +81,7 @@ def test_slcli_makes_fills_shows_and_deletes_a_group(
     slcli(*CREATE.split(), "--placementgroup", "spread")
     guest = client.call("Account", "getVirtualGuests", mask="mask[id]")[0]["id"]
     ready(client, guest)
-    assert [(one["Name"], one["Guests"]) for one in slcli(*group, "list")] == [("spread", 1)]
+    assert [(group["Name"], group["Guests"]) for group in slcli(*group, "list")] == [("spread", 1)]
     assert "web.example.com" in str(slcli(*group, "detail", "spread"))
     slcli(*group, "delete", "spread", "--purge")
     until(lambda: gone(client, guest))

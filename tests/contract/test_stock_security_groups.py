@@ -31,7 +31,7 @@ def test_slcli_makes_fills_attaches_and_deletes_a_group(
     slcli(*CREATE.split(), "--public-security-group", number)
     guest = client.call("Account", "getVirtualGuests", mask="mask[id]")[0]["id"]
     ready(client, guest)
-    assert [one["interface"] for one in slcli("securitygroup", "interface-list", number)] == ["PUBLIC"]
+    assert [row["interface"] for row in slcli("securitygroup", "interface-list", number)] == ["PUBLIC"]
     assert "ingress" in str(slcli("vs", "detail", str(guest)))
     slcli("securitygroup", "interface-add", number, "-s", str(guest), "-i", "private")
     assert len(slcli("securitygroup", "detail", number)["servers"]) == 2

@@ -11,12 +11,12 @@ from tests.e2e import conftest
 
 def test_a_module_that_has_begun_comes_to_its_end(monkeypatch: pytest.MonkeyPatch) -> None:
     run = SimpleNamespace(stash=pytest.Stash())
-    one, two = (SimpleNamespace(path=Path(name), config=run) for name in ("test_one.py", "test_two.py"))
+    first, two = (SimpleNamespace(path=Path(name), config=run) for name in ("test_one.py", "test_two.py"))
 
     monkeypatch.delenv(conftest.LATEST_START, raising=False)
-    conftest.pytest_runtest_setup(one)
+    conftest.pytest_runtest_setup(first)
     monkeypatch.setenv(conftest.LATEST_START, str(time.time() - 1))
-    conftest.pytest_runtest_setup(one)
+    conftest.pytest_runtest_setup(first)
     with pytest.raises(pytest.skip.Exception, match="too slow"):
         conftest.pytest_runtest_setup(two)
     monkeypatch.setenv(conftest.LATEST_START, str(time.time() + 60))

@@ -17,6 +17,6 @@ def test_none_is_left_out() -> None:
 def test_the_test_brings_the_cause_about(alert: str) -> None:
     cause, module, test = FIRED[alert]
     tree = ast.parse((ROOT / "tests" / "e2e" / module).read_text())
-    (found,) = (one for one in tree.body if isinstance(one, ast.FunctionDef) and one.name == test)
-    texts = {one.value for one in ast.walk(found) if isinstance(one, ast.Constant)}
+    (found,) = (node for node in tree.body if isinstance(node, ast.FunctionDef) and node.name == test)
+    texts = {node.value for node in ast.walk(found) if isinstance(node, ast.Constant)}
     assert {cause, alert} <= texts

@@ -61,9 +61,9 @@ class Functions:
 def _definition(line: str, following: Iterator[str]) -> Iterator[str]:
     yield line
     if not _COMMENT.sub("", line).endswith((" }", ")")):
-        for one in following:
-            yield one
-            if one.startswith(("}", ")")):
+        for next_line in following:
+            yield next_line
+            if next_line.startswith(("}", ")")):
                 return
 
 
@@ -78,4 +78,4 @@ def _text_of_service(file: Path) -> str:
     """The text of a service file that a script sources itself, and of the other files in its directory."""
     service = program_dir()
     beside = (service / file).parent.glob("*.sh") if len(file.parts) > 1 else ()
-    return "\n".join(one.read_text() for one in (service / file, *beside) if one.is_file())
+    return "\n".join(path.read_text() for path in (service / file, *beside) if path.is_file())

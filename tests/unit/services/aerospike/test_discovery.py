@@ -52,7 +52,7 @@ class FakeNodes:
         if verb == "statistics":
             return f"cluster_size={len(self.seeds)};cluster_key=K"
         if verb == "get-config":
-            return ";".join(f"heartbeat.mesh-seed-address-port={one}:3002" for one in self.seeds[address])
+            return ";".join(f"heartbeat.mesh-seed-address-port={seed}:3002" for seed in self.seeds[address])
         if verb == "status":
             return "ok"
         self.commands.append((address, command))

@@ -163,4 +163,4 @@ def test_an_agent_that_has_left_waits_in_the_same_role(data: Path) -> None:
 def test_a_server_forgets_how_long_it_was_off(data: Path) -> None:
     (data / "server_metadata.json").write_text('{"last_seen_unix":1}')
     started(data.parent, "server")
-    assert sorted(one.name for one in data.iterdir()) == ["galera-swarm-peers", "raft"]
+    assert sorted(path.name for path in data.iterdir()) == ["galera-swarm-peers", "raft"]

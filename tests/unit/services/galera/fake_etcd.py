@@ -77,9 +77,9 @@ class FakeEtcd:
             return {}
         for write in body["success"]:
             if "request_put" in write:
-                one = write["request_put"]
-                assert not one.get("lease") or one["lease"] in self.leases
-                self.keys[_text(one["key"])] = (_text(one["value"]), one.get("lease", ""))
+                put = write["request_put"]
+                assert not put.get("lease") or put["lease"] in self.leases
+                self.keys[_text(put["key"])] = (_text(put["value"]), put.get("lease", ""))
             else:
                 self.keys.pop(_text(write["request_delete_range"]["key"]), None)
         self.revision += 1

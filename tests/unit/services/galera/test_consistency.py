@@ -179,7 +179,7 @@ def test_an_interrupted_move_is_finished(shell: Shell) -> None:
     (place / "data").mkdir()
     (shell.data / "ibdata1").rename(place / "data" / "ibdata1")
     shell.run(with_free_kilobytes(0))
-    assert sorted(one.name for one in (place / "data").iterdir()) == ["ibdata1", "shop"]
+    assert sorted(path.name for path in (place / "data").iterdir()) == ["ibdata1", "shop"]
 
 
 def test_only_what_was_shown_is_acknowledged(shell: Shell) -> None:
@@ -190,7 +190,7 @@ def test_only_what_was_shown_is_acknowledged(shell: Shell) -> None:
     )
     assert incidents(shell) == (incident,)
     shell.run(f'"$program_dir/consistency" acknowledge {incident.time}')
-    assert [one.is_new for one in incidents(shell)] == [False]
+    assert [incident.is_new for incident in incidents(shell)] == [False]
 
 
 @pytest.mark.parametrize(

@@ -32,7 +32,7 @@ def quiet(data: list[int]) -> str:
 
 def in_common(data: list[int], other: list[int]) -> list[int]:
     pairs = zip(data, other, strict=False)
-    return [one for one, _ in itertools.takewhile(lambda pair: pair[0] == pair[1], pairs)]
+    return [step for step, _ in itertools.takewhile(lambda pair: pair[0] == pair[1], pairs)]
 
 
 @dataclass
@@ -64,7 +64,7 @@ class Cluster:
             member.view, member.view_seqno = tuple(sorted(self.running)), len(self.branch)
 
     def bootstrap(self, name: str, heard: frozenset[str], absent: frozenset[str]) -> None:
-        table = [self.answer(one) for one in sorted(heard | {name})]
+        table = [self.answer(member) for member in sorted(heard | {name})]
         if self.running or self.decider.decide(name, table, absent).verdict != "bootstrap":
             return
         member = self.members[name]
@@ -76,7 +76,7 @@ class Cluster:
     def join(self, name: str, killed: bool) -> None:
         if name in self.running or not self.running:
             return
-        table = [self.answer(one) for one in (name, *self.running)]
+        table = [self.answer(member) for member in (name, *self.running)]
         verdict = self.decider.decide(name, table, waited="long")
         if verdict.verdict != "join":
             return
@@ -97,8 +97,8 @@ class Cluster:
     def write(self, name: str, appliers: frozenset[str]) -> None:
         if name in self.running:
             self.branch.append(next(self.serial))
-            for one in (appliers | {name}) & frozenset(self.running):
-                self.members[one].data = list(self.branch)
+            for member in (appliers | {name}) & frozenset(self.running):
+                self.members[member].data = list(self.branch)
 
     def crash(self, names: frozenset[str]) -> None:
         rest = [name for name in self.running if name not in names]
@@ -110,12 +110,12 @@ class Cluster:
             self.new_view()
 
 
-one, some = st.sampled_from(NAMES), st.frozensets(st.sampled_from(NAMES))
+any_name, some = st.sampled_from(NAMES), st.frozensets(st.sampled_from(NAMES))
 events: st.SearchStrategy[tuple[object, ...]] = st.one_of(
-    st.tuples(st.just("bootstrap"), one, some, some),
-    st.tuples(st.just("bootstrap"), one, st.just(frozenset(NAMES)), st.just(frozenset())),
-    st.tuples(st.just("join"), one, st.booleans()),
-    st.tuples(st.just("write"), one, some),
+    st.tuples(st.just("bootstrap"), any_name, some, some),
+    st.tuples(st.just("bootstrap"), any_name, st.just(frozenset(NAMES)), st.just(frozenset())),
+    st.tuples(st.just("join"), any_name, st.booleans()),
+    st.tuples(st.just("write"), any_name, some),
     st.tuples(st.just("crash"), some),
 )
 

@@ -29,8 +29,8 @@ def answer(member: str, state: str) -> Answer | None:
 
 def bootstrapping(decider: Decider, states: tuple[str, ...], absent: tuple[str, ...] = ()) -> set[str]:
     """The members that would bootstrap, each by its own verdict."""
-    answers = [one for one in map(answer, NAMES, states) if one is not None]
-    verdicts = {one.member: decider.decide(one.member, answers, absent).verdict for one in answers}
+    answers = [answer for answer in map(answer, NAMES, states) if answer is not None]
+    verdicts = {answer.member: decider.decide(answer.member, answers, absent).verdict for answer in answers}
     assert "birth" not in verdicts.values(), "nobody has a permit"
     assert "join" not in verdicts.values(), "nobody is Primary"
     return {member for member, verdict in verdicts.items() if verdict == "bootstrap"}

@@ -54,10 +54,12 @@ def test_a_tie_goes_to_the_member_with_the_rows_of_a_copied_table(decider: Decid
 
 def test_a_tie_has_one_winner_while_some_members_ignore_flaws(decider: Decider) -> None:
     for flaws in itertools.product(("-", "filled", "no", "ddl", "unfilled"), repeat=3):
-        answers = [one.but(flaw=flaw) for one, flaw in zip((A, B, C), flaws, strict=True)]
-        as_in_0_4 = [one.but(flaw="-") for one in answers]
-        verdicts = [decider.decide(one.member, as_in_0_4 if one.flaw == "-" else answers) for one in answers]
-        assert [one.verdict for one in verdicts].count("bootstrap") == 1, flaws
+        answers = [answer.but(flaw=flaw) for answer, flaw in zip((A, B, C), flaws, strict=True)]
+        as_in_0_4 = [answer.but(flaw="-") for answer in answers]
+        verdicts = [
+            decider.decide(answer.member, as_in_0_4 if answer.flaw == "-" else answers) for answer in answers
+        ]
+        assert [verdict.verdict for verdict in verdicts].count("bootstrap") == 1, flaws
 
 
 def test_a_tie_with_an_earlier_release_goes_by_name(decider: Decider) -> None:
@@ -88,7 +90,7 @@ def test_another_clusters_view_counts_until_it_is_discarded(
 
 
 def test_a_view_without_a_seqno_is_enough_for_an_election(decider: Decider) -> None:
-    assert decider.decide("a", [one.but(view_seqno=-1) for one in (A, B, C)]).verdict == "bootstrap"
+    assert decider.decide("a", [answer.but(view_seqno=-1) for answer in (A, B, C)]).verdict == "bootstrap"
 
 
 def test_an_older_view_counts_if_the_newest_views_members_are_absent(decider: Decider) -> None:

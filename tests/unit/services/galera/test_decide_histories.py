@@ -154,5 +154,5 @@ def test_two_candidates_that_reached_different_peers_share_a_voter(
             if verdict.verdict == "bootstrap":
                 needed[name] = verdict.voters | {name}
     if len(needed) == 2:
-        one, other = needed.values()
-        assert one & other
+        needs, other = needed.values()
+        assert needs & other

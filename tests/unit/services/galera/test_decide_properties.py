@@ -56,24 +56,24 @@ anything = answers(
 absents = st.lists(names, max_size=2, unique=True)
 
 
-def left_behind(one: Answer, table: Sequence[Answer]) -> bool:
+def left_behind(answer: Answer, table: Sequence[Answer]) -> bool:
     """Whether a member of the Primary component that continued without it has answered, with data."""
     return any(
-        other.data == "position" and other.uuid == one.uuid
+        other.data == "position" and other.uuid == answer.uuid
         for other in table
-        if other.member in one.ahead.split(",")
+        if other.member in answer.ahead.split(",")
     )
 
 
-def forked(one: Answer, other: Answer) -> bool:
+def forked(answer: Answer, other: Answer) -> bool:
     """Whether this member's data goes beyond a point that only the other's lineage has."""
-    entries = {entry for entry in other.lineage.split(",") if entry != "-"} - set(one.lineage.split(","))
-    return any(int(entry.partition("/")[0]) < one.seqno for entry in entries)
+    entries = {entry for entry in other.lineage.split(",") if entry != "-"} - set(answer.lineage.split(","))
+    return any(int(entry.partition("/")[0]) < answer.seqno for entry in entries)
 
 
 @given(table=anything, absent=absents)
 def test_one_table_has_at_most_one_winner(decider: Decider, table: list[Answer], absent: list[str]) -> None:
-    verdicts = {one.member: decider.decide(one.member, table, absent) for one in table}
+    verdicts = {answer.member: decider.decide(answer.member, table, absent) for answer in table}
     starters = [name for name, verdict in verdicts.items() if verdict.verdict in {"bootstrap", "birth"}]
     assert len(starters) <= 1, verdicts
     for name in starters:
@@ -94,20 +94,20 @@ def test_the_order_of_the_answers_does_not_matter(
 def test_the_winner_has_reached_all_required_members_and_has_the_highest_position(
     decider: Decider, table: list[Answer], absent: list[str]
 ) -> None:
-    heard = {one.member: one for one in table}
-    for one in table:
-        verdict = decider.decide(one.member, table, absent)
+    heard = {answer.member: answer for answer in table}
+    for answer in table:
+        verdict = decider.decide(answer.member, table, absent)
         if verdict.verdict != "bootstrap":
             continue
-        assert one.phase == "parked"
-        assert one.data == "position"
-        assert verdict.voters == set(heard) - {one.member}
+        assert answer.phase == "parked"
+        assert answer.data == "position"
+        assert verdict.voters == set(heard) - {answer.member}
         assert {other.phase for other in table} <= {"parked", "failed"}
-        assert not left_behind(one, table)
+        assert not left_behind(answer, table)
         positioned = [other for other in table if other.data == "position"]
-        assert {other.uuid for other in positioned} == {one.uuid}
+        assert {other.uuid for other in positioned} == {answer.uuid}
         views = [other for other in table if other.view]
-        assert {other.view_uuid for other in views} == {one.uuid}
+        assert {other.view_uuid for other in views} == {answer.uuid}
         deciding = [other for other in views if not left_behind(other, table)]
         counting = [other for other in deciding if set(other.view) - set(absent)]
         newest = max(other.view_seqno for other in counting)
@@ -115,7 +115,7 @@ def test_the_winner_has_reached_all_required_members_and_has_the_highest_positio
             if other.view_seqno in {newest, -1}:
                 assert set(other.view) - set(absent) <= set(heard), "somebody that counts was not heard"
         for other in positioned:
-            if other in deciding and other.seqno > one.seqno:
+            if other in deciding and other.seqno > answer.seqno:
                 assert any(forked(other, third) for third in positioned), "a higher position was passed over"
 
 
@@ -124,32 +124,32 @@ def test_a_missing_answer_never_allows_a_bootstrap(
     decider: Decider, table: list[Answer], data: st.DataObject
 ) -> None:
     """Without the answer of a member of its own newest view, nobody bootstraps."""
-    one = data.draw(st.sampled_from(table))
-    top = one.but(view=tuple({*one.view, "g9"}), view_seqno=8, ahead="-")
-    without = [top, *(other for other in table if other is not one)]
+    answer = data.draw(st.sampled_from(table))
+    top = answer.but(view=tuple({*answer.view, "g9"}), view_seqno=8, ahead="-")
+    without = [top, *(other for other in table if other is not answer)]
     for other in without:
         assert decider.decide(other.member, without).verdict != "bootstrap"
 
 
 @given(table=resting)
 def test_no_data_never_starts_a_cluster(decider: Decider, table: list[Answer]) -> None:
-    for one in table:
-        bare = one.but(data="null" if one.data == "null" else "none", permit=False)
-        others = [other for other in table if other is not one]
+    for answer in table:
+        bare = answer.but(data="null" if answer.data == "null" else "none", permit=False)
+        others = [other for other in table if other is not answer]
         assert decider.decide(bare.member, [bare, *others], NAMES).verdict not in {"bootstrap", "birth"}
 
 
 @given(table=anything, safe=st.lists(st.integers(0, 1), min_size=4, max_size=4))
 def test_safe_to_bootstrap_changes_nothing(decider: Decider, table: list[Answer], safe: list[int]) -> None:
-    marked = [one.but(safe=safe[index]) for index, one in enumerate(table)]
-    for one in table:
-        assert decider.decide(one.member, table) == decider.decide(one.member, marked)
+    marked = [answer.but(safe=safe[index]) for index, answer in enumerate(table)]
+    for answer in table:
+        assert decider.decide(answer.member, table) == decider.decide(answer.member, marked)
 
 
 @given(table=answers(phases=st.sampled_from(["parked", "primary"]), uuids=st.sampled_from([UUID_A, UUID_B])))
 def test_data_of_another_cluster_is_never_discarded_by_a_join(decider: Decider, table: list[Answer]) -> None:
-    primaries = {one.uuid for one in table if one.phase == "primary"}
-    for one in table:
-        if one.phase == "parked" and decider.decide(one.member, table).verdict == "join":
+    primaries = {answer.uuid for answer in table if answer.phase == "primary"}
+    for answer in table:
+        if answer.phase == "parked" and decider.decide(answer.member, table).verdict == "join":
             assert len(primaries) == 1
-            assert one.data in {"none", "null"} or (one.data == "position" and one.uuid in primaries)
+            assert answer.data in {"none", "null"} or (answer.data == "position" and answer.uuid in primaries)

@@ -29,9 +29,9 @@ def asked(shell: Shell) -> dict[str, dict[str, str]]:
 
 
 def test_every_peer_answers(peers: FakePeers) -> None:
-    one, _, three_ = three(peers)
+    first, _, three_ = three(peers)
     three_.rest(seqno=51, uuid=UUID_A)
-    answers = asked(one)
+    answers = asked(first)
     assert set(answers) == {"galera-2", "galera-3"}
     assert answers["galera-3"]["seqno"] == "51"
     assert answers["galera-3"]["address"] == "10.0.0.3"
@@ -39,22 +39,22 @@ def test_every_peer_answers(peers: FakePeers) -> None:
 
 
 def test_a_dead_peer_gives_no_answer(peers: FakePeers) -> None:
-    one, *_ = three(peers)
+    first, *_ = three(peers)
     peers.cut("10.0.0.2")
-    assert set(asked(one)) == {"galera-3"}
+    assert set(asked(first)) == {"galera-3"}
 
 
 def test_a_slow_peer_is_reached_with_a_longer_timeout(peers: FakePeers) -> None:
     """On a busy machine every answer exceeds the first timeout, so it grows until one arrives."""
-    one, two, _ = three(peers)
+    first, two, _ = three(peers)
     peers.cut("10.0.0.3")
     (two.run_dir / "phase").write_text("failed\n")
     # The answering peer computes two seals: the request's and its reply's.
     with (peers.root / "peers" / two.address / "environment").open("a") as environment:
         environment.write("export busy=0.6\n")
     peers.program("sha256sum", 'sleep "${busy:-0}"; exec /usr/bin/sha256sum')
-    assert one.run("ask_limit=1; ask_all") == ""
-    assert " phase=failed " in one.run("set_ask_limit 600; ask_all")
+    assert first.run("ask_limit=1; ask_all") == ""
+    assert " phase=failed " in first.run("set_ask_limit 600; ask_all")
 
 
 @pytest.mark.parametrize(
@@ -65,11 +65,11 @@ def test_how_long_an_answer_may_take(shell: Shell, waited: int, limit: str) -> N
 
 
 def test_without_the_token_nobody_learns_anything(peers: FakePeers) -> None:
-    one, two, _ = three(peers)
+    first, two, _ = three(peers)
     (two.run_dir / "exchange_token").write_text("another\n")
-    assert set(asked(one)) == {"galera-3"}
-    (one.run_dir / "exchange_token").write_text("")
-    assert asked(one) == {}
+    assert set(asked(first)) == {"galera-3"}
+    (first.run_dir / "exchange_token").write_text("")
+    assert asked(first) == {}
 
 
 @pytest.mark.parametrize(
@@ -94,49 +94,49 @@ def test_a_request_of_another_cluster_gets_no_reply(shell: Shell) -> None:
 
 
 def test_a_replayed_reply_is_rejected(peers: FakePeers) -> None:
-    one, two, _ = three(peers)
+    first, two, _ = three(peers)
     script = 'r="ask test galera-1 e - - old"; seal "request $r"; serve_request <<<"$r $sealed"'
     reply = two.run(script)
     peers.program("socat", f"cat <<'END'\n{reply}\nEND")
-    assert asked(one) == {}
+    assert asked(first) == {}
 
 
 def test_votes_of_all_are_won_and_shown(peers: FakePeers) -> None:
-    one, two, three_ = three(peers)
-    assert one.run(WIN, VOTERS="galera-2,galera-3") == "won"
-    for member in (one, two, three_):
+    first, two, three_ = three(peers)
+    assert first.run(WIN, VOTERS="galera-2,galera-3") == "won"
+    for member in (first, two, three_):
         assert (member.keep / "vote").read_text().startswith("galera-1/")
 
 
 def test_a_slow_disk_does_not_cost_a_vote(peers: FakePeers) -> None:
     """A vote request has a longer timeout than a plain query."""
-    one, _, _ = three(peers)
+    first, _, _ = three(peers)
     ask = 'ask_peer() { echo "$2: $ask_limit" >&2; }'
     script = f'{ask}; ask_limit=2; {{ _ask_vote "member=galera-2 epoch=2" 1; ask_peer - ask; }} 2>&1'
-    assert one.run(script).splitlines() == ["vote: 8", "ask: 2"]
+    assert first.run(script).splitlines() == ["vote: 8", "ask: 2"]
 
 
 def test_a_promised_vote_is_not_given_twice(peers: FakePeers) -> None:
-    one, two, three_ = three(peers)
-    assert one.run(WIN, VOTERS="galera-2,galera-3") == "won"
+    first, two, three_ = three(peers)
+    assert first.run(WIN, VOTERS="galera-2,galera-3") == "won"
     assert two.run(WIN, VOTERS="galera-1,galera-3") == ""
     assert (three_.keep / "vote").read_text().startswith("galera-1/")
     assert (two.keep / "vote").read_text().startswith("galera-1/")
 
 
 def test_a_candidate_that_loses_one_vote_releases_all(peers: FakePeers) -> None:
-    one, two, three_ = three(peers)
+    first, two, three_ = three(peers)
     (three_.keep / "vote").write_text("galera-9/aa/bb\n")
-    assert one.run(WIN, VOTERS="galera-2,galera-3") == ""
-    assert not (one.keep / "vote").exists()
+    assert first.run(WIN, VOTERS="galera-2,galera-3") == ""
+    assert not (first.keep / "vote").exists()
     assert not (two.keep / "vote").exists()
 
 
 @pytest.mark.parametrize("phase", ["recovering", "joining", "bootstrapping", "stopping"])
 def test_a_member_that_is_not_parked_gives_no_vote(peers: FakePeers, phase: str) -> None:
-    one, two, _ = three(peers)
+    first, two, _ = three(peers)
     (two.run_dir / "phase").write_text(phase + "\n")
-    assert one.run(WIN, VOTERS="galera-2,galera-3") == ""
+    assert first.run(WIN, VOTERS="galera-2,galera-3") == ""
 
 
 @pytest.mark.parametrize(
@@ -151,16 +151,16 @@ def test_a_member_that_is_not_parked_gives_no_vote(peers: FakePeers, phase: str)
     ],
 )
 def test_a_refused_vote_has_a_reason(peers: FakePeers, make: str, reason: str) -> None:
-    one, two, _ = three(peers)
+    first, two, _ = three(peers)
     peers.program("sync", "[[ ! -e $run_dir/full ]]")
     two.run(make)
-    assert reason in one.run(WIN + ' || printf "%s" "$vote_refused"', VOTERS="galera-2,galera-3")
+    assert reason in first.run(WIN + ' || printf "%s" "$vote_refused"', VOTERS="galera-2,galera-3")
 
 
 def test_a_vote_is_bound_to_the_voters_epoch(peers: FakePeers) -> None:
-    one, two, _ = three(peers)
+    first, two, _ = three(peers)
     script = WIN.replace("win_votes", f'printf "ffffffffffffffff\\n" >"{two.run_dir}/epoch"; win_votes')
-    assert one.run(script, VOTERS="galera-2,galera-3") == ""
+    assert first.run(script, VOTERS="galera-2,galera-3") == ""
 
 
 def test_candidates_at_the_same_moment_never_both_win(peers: FakePeers) -> None:
@@ -183,8 +183,8 @@ REVIEW = f'promise=$(promised); {ASK} review_promise "$promise" <"$run_dir/answe
 
 
 def test_a_promise_lasts_as_long_as_the_candidacy(peers: FakePeers) -> None:
-    one, two, three_ = three(peers)
-    assert one.run(WIN, VOTERS="galera-2,galera-3") == "won"
+    first, two, three_ = three(peers)
+    assert first.run(WIN, VOTERS="galera-2,galera-3") == "won"
     assert two.run(REVIEW).startswith("galera-1/")
     peers.cut("10.0.0.1")
     assert two.run(REVIEW).startswith("galera-1/"), "silence ends no promise"
@@ -201,16 +201,16 @@ def test_a_promise_lasts_as_long_as_the_candidacy(peers: FakePeers) -> None:
     ],
 )
 def test_a_promise_ends_with_the_candidacy(peers: FakePeers, end: str) -> None:
-    one, two, _ = three(peers)
-    assert one.run(WIN, VOTERS="galera-2,galera-3") == "won"
-    one.run(end)
+    first, two, _ = three(peers)
+    assert first.run(WIN, VOTERS="galera-2,galera-3") == "won"
+    first.run(end)
     assert two.run(REVIEW) == "-"
 
 
 def test_a_promise_given_again_in_the_meantime_stays(peers: FakePeers) -> None:
-    one, two, _ = three(peers)
-    assert one.run(WIN, VOTERS="galera-2,galera-3") == "won"
-    (one.keep / "vote").unlink()
+    first, two, _ = three(peers)
+    assert first.run(WIN, VOTERS="galera-2,galera-3") == "won"
+    (first.keep / "vote").unlink()
     script = REVIEW.replace(
         "review_promise", 'printf "galera-1/%s/newer\\n" e >"$keep_dir/vote"; review_promise'
     )
@@ -222,7 +222,7 @@ def stepping_down(shell: Shell, answers: list[Answer], alone: int, absent: str =
     me = Answer(
         member="galera-1", phase="nonprimary", data="unknown", view=tuple(VIEW.split(",")), view_seqno=10
     )
-    lines = [one.line() for one in (me, *answers)]
+    lines = [answer.line() for answer in (me, *answers)]
     # A running server reports its cluster UUID.
     lines = [line.replace("data=unknown uuid=-", f"data=unknown uuid={UUID_A}") for line in lines]
     table = "\n".join(["self galera-1", f"absent {absent}", *lines]) + "\n"

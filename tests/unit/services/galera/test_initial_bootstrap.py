@@ -38,8 +38,8 @@ class TestPermit:
         refused = shell.keep / "refused"
         assert (refused / "reason").read_text() == "no room\n"
         assert (refused / "permit").read_text() == "permit-1\ndigest\n"
-        assert {one.name for one in shell.keep.iterdir()} == {"peers", "refused"}
-        assert {one.name for one in refused.iterdir()} == {"permit", "reason"}, "a dump takes room"
+        assert {path.name for path in shell.keep.iterdir()} == {"peers", "refused"}
+        assert {path.name for path in refused.iterdir()} == {"permit", "reason"}, "a dump takes room"
 
     def test_a_kill_during_the_withdrawal_causes_no_retry(self, shell: Shell) -> None:
         permit(shell)
@@ -164,7 +164,7 @@ class TestErrorMessages:
             ("Unknown table 'shop.password'", None),
         ],
     )
-    @pytest.mark.parametrize("awk", [one for one in ("gawk", "mawk") if shutil.which(one)])
+    @pytest.mark.parametrize("awk", [awk for awk in ("gawk", "mawk") if shutil.which(awk)])
     def test_passwords_are_masked(self, shell: Shell, output: str, shown: str | None, awk: str) -> None:
         (shell.peers.root / "secrets" / "galera_root_password").write_text("p'q\n")
         assert shell.run(f'awk() {{ {awk} "$@"; }}; without_secrets', stdin=output + "\n") == (

@@ -26,50 +26,50 @@ def moved(peers: FakePeers, member: Shell, address: str) -> Shell:
 
 
 def test_a_peer_is_remembered_as_client_or_server(peers: FakePeers) -> None:
-    one, _, only_answered = acquainted(peers)
-    assert set(asked(one)) == {"galera-2", "galera-3"}
+    first, _, only_answered = acquainted(peers)
+    assert set(asked(first)) == {"galera-2", "galera-3"}
     assert set(asked(only_answered)) == {"galera-1", "galera-2"}
 
 
 def test_two_that_moved_find_each_other_through_the_third(peers: FakePeers) -> None:
-    one, two, _ = acquainted(peers)
-    one, two = moved(peers, one, "10.0.0.11"), moved(peers, two, "10.0.0.12")
-    assert set(asked(one)) == set(asked(two)) == {"galera-3"}
+    first, two, _ = acquainted(peers)
+    first, two = moved(peers, first, "10.0.0.11"), moved(peers, two, "10.0.0.12")
+    assert set(asked(first)) == set(asked(two)) == {"galera-3"}
     assert asked(two)["galera-1"]["address"] == "10.0.0.11"
-    assert asked(one)["galera-2"]["address"] == "10.0.0.12"
-    assert one.run("read_known_peers; echo $result") == "10.0.0.12,10.0.0.3"
+    assert asked(first)["galera-2"]["address"] == "10.0.0.12"
+    assert first.run("read_known_peers; echo $result") == "10.0.0.12,10.0.0.3"
 
 
 def test_a_remembered_address_counts_for_whoever_answers_there(peers: FakePeers) -> None:
-    one, two, three_ = acquainted(peers)
+    first, two, three_ = acquainted(peers)
     (two.run_dir / "exchange_token").write_text("of another cluster\n")
-    (one.keep / "peers" / "galera-9").write_text(f"{three_.address}\n")
-    (one.keep / "peers" / "galera-8").write_text(f"{one.address}\n")
-    assert len(one.run("ask_all").splitlines()) == 1
-    assert set(asked(one)) == {"galera-3"}
+    (first.keep / "peers" / "galera-9").write_text(f"{three_.address}\n")
+    (first.keep / "peers" / "galera-8").write_text(f"{first.address}\n")
+    assert len(first.run("ask_all").splitlines()) == 1
+    assert set(asked(first)) == {"galera-3"}
 
 
 def test_a_client_without_the_token_is_not_remembered(peers: FakePeers) -> None:
-    one, two, _ = three(peers)
-    (one.run_dir / "exchange_token").write_text("another\n")
-    asked(one)
+    first, two, _ = three(peers)
+    (first.run_dir / "exchange_token").write_text("another\n")
+    asked(first)
     assert list((two.keep / "peers").iterdir()) == []
 
 
 def test_a_damaged_record_is_left_out_of_the_answer(peers: FakePeers) -> None:
-    one, two, _ = acquainted(peers)
+    first, two, _ = acquainted(peers)
     (two.keep / "peers" / "galera-3").write_bytes(b"$(x) \xff\n")
-    assert asked(one)["galera-2"]["peers"] == one.address
+    assert asked(first)["galera-2"]["peers"] == first.address
 
 
 def test_a_nameless_peer_outside_the_view_is_noticed_while_it_listens(peers: FakePeers) -> None:
-    one, _, three_ = acquainted(peers)
+    first, _, three_ = acquainted(peers)
     view = ",".join(f"{UUID_B}/galera-{n}/10.0.0.{n}:0" for n in (1, 2))
-    (one.run_dir / "view_now").write_text(f"{UUID_B} {view}\n")
+    (first.run_dir / "view_now").write_text(f"{UUID_B} {view}\n")
     look = "somebody_is_outside && echo outside"
-    assert one.run(look) == "outside"
+    assert first.run(look) == "outside"
     peers.cut(three_.address)
-    assert one.run(look) == ""
+    assert first.run(look) == ""
 
 
 def test_a_peer_is_forgotten_a_week_after_it_left_the_view(shell: Shell) -> None:

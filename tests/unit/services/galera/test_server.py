@@ -125,7 +125,7 @@ def test_each_key_for_the_server_sets_an_option(shell: Shell) -> None:
     whole = written(tried)
     users = whole.index(f"!includedir {conf}/")
     for name, value in tried.items():
-        others = {key: one for key, one in tried.items() if key != name}
+        others = {key: value for key, value in tried.items() if key != name}
         without = written({**others, **({name: plain[name]} if name in plain else {})})
         found = [line for line in whole if line not in without and value in line]
         assert found, f"{name}={value} changes nothing"

@@ -172,7 +172,7 @@ def test_when_a_copied_table_gives_the_others_an_sst(
     shell: Shell, own: str, others: str, skips: bool
 ) -> None:
     (shell.run_dir / "answers").write_text(
-        "".join(f"answer flaw={one} line=1011\n" for one in others.split())
+        "".join(f"answer flaw={flaw} line=1011\n" for flaw in others.split())
     )
     shell.run(f"data=position uuid={UUID_A} seqno=42 flaw={own}; prepare_bootstrap")
     assert (shell.data / "grastate.dat").read_text() == grastate(UUID_A, 42 + skips, 1)
