@@ -30,7 +30,7 @@ def latest(checkpoint: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def stored_resources(backend: str | None, stack: str) -> list[dict[str, Any]] | None:
-    """Return the resources, with their secrets masked; None where only Pulumi can tell."""
+    """Return the resources, with their secrets masked; None where only Pulumi can read them."""
     # Another parameter, such as `prefix`, may move the state.
     is_plain = (backend or "").partition("?")[2] in ("", "metadata=skip")
     directory = state_directory(backend) if is_plain else None
@@ -43,7 +43,7 @@ def stored_resources(backend: str | None, stack: str) -> list[dict[str, Any]] | 
 
 
 def stored_outputs(backend: str | None, stack: str) -> dict[str, Any] | None:
-    """Return what `pulumi stack output --json` prints; None where only Pulumi can tell."""
+    """Return what `pulumi stack output --json` prints; None where only Pulumi can read them."""
     resources = stored_resources(backend, stack) or ()
     roots = (
         resource

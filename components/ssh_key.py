@@ -9,7 +9,7 @@ from pathlib import Path
 
 from cryptography.hazmat.primitives import serialization
 
-#: The comment in a generated key's file, which tells it from a person's own key.
+#: The comment in a generated key's file, which distinguishes it from a person's own key.
 GENERATED = "galera-swarm-generated"
 
 

@@ -23,7 +23,7 @@ class SwarmFileArgs:
     content: the text; a pulumi secret where `salt` is given.
     mode: permission bits inside the container, such as 0o444.
     salt: makes the file a Docker secret. The digest in its name is keyed with it, so that a name seen in
-        `docker secret ls` tells nothing about a short password.
+        `docker secret ls` reveals nothing about a short password.
     owner: uid and gid (one number for both) that own the file inside the container.
     """
 

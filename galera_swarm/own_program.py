@@ -15,7 +15,7 @@ from typing import NoReturn
 from galera_swarm import carried, pin
 from galera_swarm.errors import CommandError
 
-#: Tells tools/checkout.py the program's directory.
+#: Passes the program's directory to tools/checkout.py.
 VARIABLE = "GALERA_SWARM_PROGRAM"
 _VIRTUALENV = re.compile(r"""^[^#\n]*\bvirtualenv:[ \t]*["']?([^"'#,}\n]+)""", re.MULTILINE)
 

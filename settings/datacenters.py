@@ -7,7 +7,7 @@ from typing import Any, Final
 from settings.default_tls import member_environments
 from settings.model import StackConfig, carriers
 
-#: The variable that tells a member or a load balancer its segment.
+#: The variable that gives a member or a load balancer its segment.
 SEGMENT: Final = "GALERA_SEGMENT"
 #: Galera allows 0 to 254. With this modulus no two of SoftLayer's datacenters collide.
 _SEGMENTS: Final = 236

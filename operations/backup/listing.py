@@ -47,7 +47,7 @@ class Unreplicated(NamedTuple):
 
 
 def unreplicated(agents: list[Agent]) -> list[Unreplicated]:
-    """Return the unreplicated tables. Empty, with a warning, if no agent can tell."""
+    """Return the unreplicated tables. Empty, with a warning, if no agent can list them."""
     try:
         return [Unreplicated(*table) for table in json.loads(ask_any(agents, "unreplicated"))]
     except OperationError as exc:

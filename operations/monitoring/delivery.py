@@ -1,6 +1,6 @@
 """`test-alert`: one alert through the stack's own Alertmanager, and what each receiver answered.
 
-Alertmanager's API does not report deliveries. Its counters tell which succeeded, and its log why one failed.
+Alertmanager's API does not report deliveries. Its counters show which succeeded, and its log why one failed.
 """
 
 import re

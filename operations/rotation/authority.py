@@ -37,7 +37,7 @@ def _advance(stack: DeployedStack, deploy: Deploy, *, to_the_end: bool) -> None:
     before = _last_steps(stack)
     again = f"galera-swarm rotate-authority{' --all' * to_the_end} --stack {stack.name}"
     # A run that still changes something may have completed an interrupted step, or only applied the stack
-    # file. The state does not tell which, and one step too many would lock out clients that are not prepared.
+    # file. The state does not show which, and one step too many would lock out clients that are not prepared.
     interrupted = next(iter(before)) if len(before) == 1 else ""
     last = _bring_up(deploy, stack.name, lambda changes: interrupted if changes else "")
     if last == "forget" or (last and not to_the_end):

@@ -96,7 +96,7 @@ def answers(body: bytes) -> dict[str, str]:
 def ask(stream: Stream, *commands: str) -> dict[str, str]:
     """Ask a node, and give its answer to each command. Raises InfoError if one is missing.
 
-    An error that the node gives for a command is a value here; `checked` tells it apart.
+    An error that the node gives for a command is a value here; `checked` detects it.
     """
     stream.sendall(request(commands))
     found = answers(_exactly(stream, body_length(_exactly(stream, HEADER_BYTES))))

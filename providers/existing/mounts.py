@@ -19,7 +19,7 @@ MOUNT_MARK = ".galera-swarm-mounted"
 CONTAINERD_DROP_IN, DOCKER_DROP_IN = (
     f"/etc/systemd/system/{unit}.service.d/zz-galera-swarm-mounts.conf" for unit in ("containerd", "docker")
 )
-# The claim tells a list that the owner has deleted from a list on a filesystem that is not mounted yet.
+# The claim distinguishes a list that the owner has deleted from one on a filesystem that is not mounted yet.
 _ALL_MOUNTED = f"test -e {_STATE}/claim && grep -s ^/ {ENCRYPTED_MOUNTS} | xargs -I @ test -e @/{MOUNT_MARK}"
 _DROP_IN = f"""[Service]
 TimeoutStartSec=infinity

@@ -100,7 +100,7 @@ def _set_up(props: Mapping[str, Any]) -> None:
             if not fault.is_warning:
                 refuse(str(fault))
             print(f"warning: {fault}", file=sys.stderr)
-        # The holder goes first: a new server that it does not know hears no VRRP, and takes the address.
+        # The holder goes first: a new server that it does not know gets no VRRP, and takes the address.
         for name in sorted(servers, key=lambda name: (not seen[name].holds, not seen[name].running)):
             print(f"{name}: setting up keepalived", file=sys.stderr, flush=True)
             script, doing = servers[name]["script"], "setting up keepalived"

@@ -28,7 +28,7 @@ class DataDisk(Section):
 
 
 def has_btrfs(os: str | None) -> bool:
-    """Return whether a system's kernel has btrfs, as far as its code tells."""
+    """Return whether a system's kernel has btrfs, as far as its code shows."""
     return os is None or os.partition("_")[0] not in catalogue.PRODUCTS_WITHOUT_BTRFS
 
 

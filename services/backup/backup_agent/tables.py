@@ -22,7 +22,7 @@ _SYSTEM = "('mysql', 'sys', 'information_schema', 'performance_schema')"
 _OWN = f"FROM information_schema.tables WHERE BINARY table_schema NOT IN {_SYSTEM}"
 _TABLES = f"""SELECT table_schema, table_name, table_type, IFNULL(engine, ''), IFNULL(create_time, ''),
     IFNULL(data_length, 0) {_OWN}"""
-#: Each table, followed by its columns. The hash shuffles the tables, and tells names apart by their case.
+#: Each table, followed by its columns. The hash shuffles the tables, and distinguishes names by their case.
 _WITH_COLUMNS = f"""SELECT * FROM (SELECT t.*, 0 AS place FROM ({_TABLES}) t UNION ALL
     SELECT table_schema, table_name, column_name, is_generated, data_type,
         generation_expression <=> 'ROW START', ordinal_position
