@@ -65,15 +65,15 @@ class Browser:
 
         before: a CSS selector at which the picture is cut off. dark: use the dark colour scheme.
         """
-        tell = self._driver.execute_cdp_cmd
+        send = self._driver.execute_cdp_cmd
         scheme = {"name": "prefers-color-scheme", "value": "dark" if dark else "light"}
-        tell("Emulation.setEmulatedMedia", {"features": [scheme]})
+        send("Emulation.setEmulatedMedia", {"features": [scheme]})
         window = {"width": width, "height": 100, "deviceScaleFactor": 1, "mobile": False}
-        tell("Emulation.setDeviceMetricsOverride", window)
-        tell("Emulation.setScrollbarsHidden", {"hidden": True})
+        send("Emulation.setDeviceMetricsOverride", window)
+        send("Emulation.setScrollbarsHidden", {"hidden": True})
         height = self._driver.execute_script(_HEIGHT, before)
-        tell("Emulation.setDeviceMetricsOverride", {**window, "height": min(height, most)})
-        file.write_bytes(base64.b64decode(tell("Page.captureScreenshot", {"format": "png"})["data"]))
+        send("Emulation.setDeviceMetricsOverride", {**window, "height": min(height, most)})
+        file.write_bytes(base64.b64decode(send("Page.captureScreenshot", {"format": "png"})["data"]))
 
     def press(self, selector: str, *, leads_to: str) -> None:
         """Press a button and wait for an element of the page that comes."""

@@ -45,7 +45,7 @@ def lose_the_writer(outputs: dict[str, Any]) -> None:
         assert ledger.lost_on(endpoint) == set()
 
 
-def tell(what: str, ledger: Ledger) -> None:
+def print_result(what: str, ledger: Ledger) -> None:
     """Print the ledger's result in the test's output."""
     print(
         f"{what}: {len(ledger.acknowledged)} writes, {len(ledger.refusals)} refused,"

@@ -13,7 +13,7 @@ WORD = "a-word-that-nobody-else-says"
 
 
 @contextlib.contextmanager
-def hearing(network: str, heard: bytearray) -> Iterator[None]:
+def capturing(network: str, captured: bytearray) -> Iterator[None]:
     (known,) = json.loads(docker("network", "inspect", network))
     bridge = known["Options"].get("com.docker.network.bridge.name", f"br-{known['Id'][:12]}")
     over = threading.Event()
@@ -28,7 +28,7 @@ def hearing(network: str, heard: bytearray) -> Iterator[None]:
         def listen() -> None:
             while not over.is_set():
                 with contextlib.suppress(TimeoutError):
-                    heard.extend(line.recv(65536))
+                    captured.extend(line.recv(65536))
 
         thread = threading.Thread(target=listen)
         thread.start()

@@ -6,7 +6,7 @@ import pymysql
 
 from sandbox.nodes.layout import PRIVATE_NETWORK
 from tests.e2e.cluster import Cluster
-from tests.e2e.ear import WORD, hearing
+from tests.e2e.ear import WORD, capturing
 from tests.e2e.stack import Stack, await_condition
 from tests.e2e.witness import sizes_seen_during_up, witnessed
 
@@ -38,21 +38,21 @@ def changes_over_and_back(stack: Stack, cluster: Cluster) -> None:
             cluster.await_synced()
         print(f"members {wanted}: {witness.longest_pause_seconds:.1f} s without a write")
         if wanted == "optional":
-            _is_heard(cluster, "SST")  # a member that needs an SST meanwhile can join
+            _is_plaintext(cluster, "SST")  # a member that needs an SST meanwhile can join
         else:
-            heard = {way: _is_heard(cluster, way) for way in ("replication", "IST", "SST")}
-            assert heard == dict.fromkeys(heard, wanted == "none")
+            captured = {way: _is_plaintext(cluster, way) for way in ("replication", "IST", "SST")}
+            assert captured == dict.fromkeys(captured, wanted == "none")
     assert stack.changes() == {}
 
 
-def _is_heard(cluster: Cluster, way: str) -> bool:
+def _is_plaintext(cluster: Cluster, way: str) -> bool:
     """Whether a row that reaches the last member this way crosses the network in plain text."""
     first, *_, last = cluster.members
     cluster.ask(first, "CREATE DATABASE IF NOT EXISTS overheard")
     cluster.ask(first, "CREATE TABLE IF NOT EXISTS overheard.words (id SERIAL PRIMARY KEY, word TEXT)")
-    heard = bytearray()
+    captured = bytearray()
     if way == "replication":
-        with hearing(PRIVATE_NETWORK, heard):
+        with capturing(PRIVATE_NETWORK, captured):
             cluster.ask(first, _INSERT)
             cluster.ask(last, "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT COUNT(*) FROM overheard.words")
     else:
@@ -60,10 +60,10 @@ def _is_heard(cluster: Cluster, way: str) -> bool:
         cluster.ask(first, _INSERT)
         if way == "SST":
             cluster.wipe(last)
-        with hearing(PRIVATE_NETWORK, heard):
+        with capturing(PRIVATE_NETWORK, captured):
             cluster.start(last)
             cluster.await_synced()
         line = {"SST": "Proceeding with SST", "IST": "Receiving IST"}[way]
         await_condition(line, lambda: line in cluster.log(last), 30)
-    assert heard
-    return WORD.encode() in heard
+    assert captured
+    return WORD.encode() in captured

@@ -8,7 +8,7 @@ import pytest
 from settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
-from tests.e2e.doors import balancer_ports, lose_the_writer, tell, writers
+from tests.e2e.doors import balancer_ports, lose_the_writer, print_result, writers
 from tests.e2e.homogeneous import deployed
 from tests.e2e.ledger import Ledger, ask
 from tests.e2e.stack import Stack, await_condition
@@ -51,7 +51,7 @@ def test_a_rolling_update_by_the_swarm_refuses_no_write(stack: Stack, outputs: d
     with Ledger(balancer_ports(outputs, "writer"), password, name="rolled", pings=True) as ledger:
         await_condition("a hundred rows", lambda: len(ledger.acknowledged) >= 100, timeout=60)
         stack.up(timeout=1200)
-    tell("rolled by the swarm", ledger)
+    print_result("rolled by the swarm", ledger)
     assert ledger.refusals == []
     assert cluster.synced()
     for endpoint in cluster.endpoints:

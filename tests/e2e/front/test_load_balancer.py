@@ -11,7 +11,14 @@ import pytest
 from settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import bring_images, docker, node_container
 from tests.e2e.cluster import Cluster
-from tests.e2e.doors import REFUSED_LIMIT_SECONDS, balancer_ports, behind, lose_the_writer, tell, writers
+from tests.e2e.doors import (
+    REFUSED_LIMIT_SECONDS,
+    balancer_ports,
+    behind,
+    lose_the_writer,
+    print_result,
+    writers,
+)
 from tests.e2e.ledger import Ledger, ask, connect
 from tests.e2e.neighbour import only_published_ports_answer
 from tests.e2e.stack import Stack, await_condition
@@ -74,7 +81,7 @@ def test_a_rolling_change_refuses_no_write(stack: Stack, outputs: dict[str, Any]
     with Ledger(balancer_ports(outputs, "writer"), password, name="rolled", pings=True) as ledger:
         await_condition("a hundred rows", lambda: len(ledger.acknowledged) >= 100, timeout=60)
         stack.up()
-    tell("rolling change", ledger)
+    print_result("rolling change", ledger)
     assert ledger.refusals == []
     assert cluster.synced()
     assert len(writers(outputs)) == 1
@@ -94,7 +101,7 @@ def test_a_changed_setting_rolls_from_one_server_to_the_next(stack: Stack, outpu
     ) as ledger:
         await_condition("a hundred rows", lambda: len(ledger.acknowledged) >= 100, timeout=60)
         stack.up()
-    tell("load balancers changed", ledger)
+    print_result("load balancers changed", ledger)
     assert ledger.refusals == []
     assert ledger.longest_pause_seconds <= REFUSED_LIMIT_SECONDS
     assert stack.changes() == {}

@@ -177,7 +177,7 @@ def test_the_server_with_the_restored_data_is_lost_while_all_members_are_stopped
 @contextmanager
 def balanced(members: Members) -> Iterator[list[int]]:
     """Polls all members as a load balancer does; yields the third member's answers."""
-    heard: list[int] = []
+    statuses: list[int] = []
     over = threading.Event()
 
     def ask() -> None:
@@ -187,14 +187,14 @@ def balanced(members: Members) -> Iterator[list[int]]:
                 with contextlib.suppress(OSError, http.client.HTTPException):
                     line.request("GET", path)
                     status = line.getresponse().status
-                    heard.extend([status] if (n, path) == (3, "/") else [])
+                    statuses.extend([status] if (n, path) == (3, "/") else [])
                 line.close()
 
     balancer = threading.Thread(target=ask)
     balancer.start()
     try:
-        eventually("clients may come", lambda: heard[-3:] == [200] * 3)
-        yield heard
+        eventually("clients may come", lambda: statuses[-3:] == [200] * 3)
+        yield statuses
     finally:
         over.set()
         balancer.join()
@@ -202,14 +202,14 @@ def balanced(members: Members) -> Iterator[list[int]]:
 
 @pytest.mark.long
 def test_clients_leave_before_and_come_back_afterwards(backed_up: Members, agents: Agents) -> None:
-    with balanced(backed_up) as heard, backed_up.connection(3) as client:
+    with balanced(backed_up) as statuses, backed_up.connection(3) as client:
         status, output = agents.run(3, "take")
         assert status == "0", output
-        assert 404 in heard
-        assert 503 not in heard
+        assert 404 in statuses
+        assert 503 not in statuses
         with pytest.raises(pymysql.Error):
             client.ping(reconnect=False)
-        eventually("they come back", lambda: heard[-1] == 200, 30)
+        eventually("they come back", lambda: statuses[-1] == 200, 30)
 
 
 @pytest.mark.long

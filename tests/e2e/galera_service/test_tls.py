@@ -13,7 +13,7 @@ import pytest
 
 from providers.galera.sql import NoSqlError, sql, values
 from providers.ssh import Completed, Session
-from tests.e2e.ear import WORD, hearing
+from tests.e2e.ear import WORD, capturing
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.members import Ledger, Members, eventually
 
@@ -154,13 +154,13 @@ def says(members: Members, n: int, words: str) -> bool:
 
 def is_logged(members: Members) -> bool:
     """Whether a row that is written through one member crosses the network in clear text."""
-    heard = bytearray()
-    with hearing(members.prefix, heard):
+    captured = bytearray()
+    with capturing(members.prefix, captured):
         members.root_client(1, f"INSERT INTO ledger.words VALUES (NULL, REPEAT('{WORD}', 9))")
         for n in (2, 3):
             members.root_client(n, "SET wsrep_sync_wait = 1; SELECT COUNT(*) FROM ledger.words")
-    assert heard
-    return WORD.encode() in heard
+    assert captured
+    return WORD.encode() in captured
 
 
 def comes_back(members: Members, n: int, transfer: str, more: list[str]) -> bytes:
@@ -173,13 +173,13 @@ def comes_back(members: Members, n: int, transfer: str, more: list[str]) -> byte
         members.wipe(n)
     other = n % 3 + 1
     members.root_client(other, f"INSERT INTO ledger.words VALUES (NULL, REPEAT('{WORD}', 99))")
-    heard = bytearray()
-    with hearing(members.prefix, heard):
+    captured = bytearray()
+    with capturing(members.prefix, captured):
         members.start(n, more=more)
         members.synced(n, size=3)
     line = {"SST": "Proceeding with SST", "IST": "Receiving IST"}[transfer]
     eventually(f"the {transfer} is logged", lambda: line in members.log(n))
-    return bytes(heard)
+    return bytes(captured)
 
 
 @pytest.mark.long
@@ -201,9 +201,9 @@ def test_replication_and_transfers_change_over_and_back_while_clients_write(
         for mode in ("optional", "required", "optional", "none"):
             more = [f"GALERA_TLS_{whose}={mode}" for whose in ("CLIENTS", "MEMBERS") if mode != "none"]
             for n, transfer in ((3, "IST"), (2, "SST"), (1, "IST")):
-                heard = comes_back(members, n, transfer, more)
+                captured = comes_back(members, n, transfer, more)
                 if mode != "optional":  # then it depends on which side sent first
-                    assert (WORD.encode() in heard) is (mode == "none"), f"{transfer} with TLS {mode}"
+                    assert (WORD.encode() in captured) is (mode == "none"), f"{transfer} with TLS {mode}"
             if mode != "optional":
                 assert is_logged(members) is (mode == "none")
             if mode == "required":  # later joiners use the new certificate

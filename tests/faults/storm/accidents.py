@@ -89,13 +89,13 @@ class Accidents:
         }
 
     def happen(self, accident: Accident) -> None:
-        ears = self.supervised.ears
-        ears.note(f"next: {accident}")
+        logs = self.supervised.logs
+        logs.note(f"next: {accident}")
         if accident.after:
-            heard = ears.await_word(accident.after, seconds=8)
-            ears.note("heard" if heard else "not heard, but now")
+            is_logged = logs.await_word(accident.after, seconds=8)
+            logs.note("heard" if is_logged else "not heard, but now")
         time.sleep(accident.pause)
-        ears.note(f"now: {accident.kind} {accident.whom}")
+        logs.note(f"now: {accident.kind} {accident.whom}")
         act = threading.Thread(target=self._acts[accident.kind], args=(accident,))
         act.start()
         if accident.lasts:

@@ -10,7 +10,7 @@ from bench.results import Figure
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import IMAGE, Members
 from tests.faults.conftest import MEASURED
-from tests.faults.storm.supervised import Ears, Supervised
+from tests.faults.storm.supervised import MemberLogs, Supervised
 
 
 @pytest.fixture(autouse=True)
@@ -42,10 +42,10 @@ def members(image: None, tmp_path: Path) -> Iterator[Members]:
 @pytest.fixture
 def supervised(members: Members, tmp_path: Path) -> Iterator[Supervised]:
     """No member runs yet. A released member is started, and restarted whenever it exits."""
-    ears = Ears(tmp_path)
+    logs = MemberLogs(tmp_path)
     chance = random.Random(0)  # noqa: S311 - how long the pauses before a start are
     try:
-        with Supervised(members, ears, chance, permit="permit-1") as made:
+        with Supervised(members, logs, chance, permit="permit-1") as made:
             yield made
     finally:
-        ears.close()
+        logs.close()

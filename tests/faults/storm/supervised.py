@@ -15,12 +15,12 @@ from tests.faults.storm.attendance import Attendance
 NUMBERS = (1, 2, 3)
 
 
-class Ears:
+class MemberLogs:
     """Writes each member's container logs to a file, and wakes whoever waits for a line."""
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
-        self._heard = threading.Condition()
+        self._changed = threading.Condition()
         self._lines: list[str] = []
         self._followers: list[subprocess.Popen[bytes]] = []
 
@@ -41,9 +41,9 @@ class Ears:
             for line in follower.stdout:
                 kept.write(line)
                 kept.flush()
-                with self._heard:
+                with self._changed:
                     self._lines.append(f"galera-{member}: {line.decode(errors='replace')}")
-                    self._heard.notify_all()
+                    self._changed.notify_all()
 
     def note(self, text: str) -> None:
         """A line of the test's own, with the time in the form of the containers' lines, in every file."""
@@ -58,19 +58,19 @@ class Ears:
     def await_word(self, pattern: str, seconds: float) -> bool:
         """Waits until any member logs a new line that matches the pattern."""
         wanted, until = re.compile(pattern), time.monotonic() + seconds
-        with self._heard:
+        with self._changed:
             seen = len(self._lines)
             while (left := until - time.monotonic()) > 0:
                 if any(wanted.search(line) for line in self._lines[seen:]):
                     return True
                 seen = len(self._lines)
-                self._heard.wait(left)
+                self._changed.wait(left)
         return False
 
     def count(self, pattern: str) -> int:
         """How many lines so far the pattern finds."""
         wanted = re.compile(pattern)
-        with self._heard:
+        with self._changed:
             return sum(1 for line in self._lines if wanted.search(line))
 
     def close(self) -> None:
@@ -82,8 +82,8 @@ class Ears:
 class Supervised:
     """Each member in a new container soon after its last one ended, unless it is held down."""
 
-    def __init__(self, members: Members, ears: Ears, chance: random.Random, permit: str = "") -> None:
-        self.members, self.ears = members, ears
+    def __init__(self, members: Members, logs: MemberLogs, chance: random.Random, permit: str = "") -> None:
+        self.members, self.logs = members, logs
         self.starts = 0
         self._chance = chance
         self._permit = permit
@@ -118,7 +118,7 @@ class Supervised:
         """Waits until the member has logged the text, in any of its containers."""
         eventually(
             f"galera-{n} says {text!r}",
-            lambda: self.ears.count(rf"^galera-{n}: .*galera-swarm: .*{re.escape(text)}") > 0,
+            lambda: self.logs.count(rf"^galera-{n}: .*galera-swarm: .*{re.escape(text)}") > 0,
             seconds,
         )
 
@@ -143,7 +143,7 @@ class Supervised:
             self._processes[n] = self.process(n)
             self.starts += 1
             permit = ""
-            self.ears.follow(n, self.members.name(n))
+            self.logs.follow(n, self.members.name(n))
 
     def running(self, n: int) -> bool:
         shown = docker("inspect", "--format", "{{.State.Running}}", self.members.name(n), check=False)

@@ -59,7 +59,7 @@ def test_cut_off(
         ledger.await_rows(20, seconds=120)
     ledger.verify()
     assert {members.uuid(n) for n in NUMBERS} == {uuid}
-    assert supervised.ears.count("to bootstrap:") <= 1
+    assert supervised.logs.count("to bootstrap:") <= 1
 
 
 def test_a_stale_member_that_claims_to_be_safe(

@@ -17,7 +17,7 @@ from bench.results import Figure
 from tests.e2e.galera_service.members import Members
 from tests.faults.storm.accidents import Accidents, drawn
 from tests.faults.storm.ledger import StormLedger
-from tests.faults.storm.supervised import NUMBERS, Ears, Supervised
+from tests.faults.storm.supervised import NUMBERS, MemberLogs, Supervised
 
 SEED = int(os.environ.get("GALERA_SWARM_STORM_SEED") or random.SystemRandom().randrange(10**6))
 ROUNDS = int(os.environ.get("GALERA_SWARM_STORM_ROUNDS") or 4)
@@ -32,9 +32,9 @@ class Storm:
 
     def __init__(self, members: Members, directory: Path) -> None:
         self.chance = random.Random(SEED)  # noqa: S311 - a seed to repeat is what is wanted
-        self.ears = Ears(directory)
+        self.logs = MemberLogs(directory)
         self.members = members
-        self.supervised = Supervised(members, self.ears, self.chance, permit="permit-1")
+        self.supervised = Supervised(members, self.logs, self.chance, permit="permit-1")
         self.accidents = Accidents(self.supervised)
         self.longest_pause = 0.0
         """Seconds without a write, beyond the time in which no majority of the members was there."""
@@ -55,14 +55,14 @@ class Storm:
         output = [
             f"--- galera-{n}\n{self.supervised.notes(n)}\n{self.members.evidence(n)[-3000:]}" for n in NUMBERS
         ]
-        return "\n".join([f"seed {SEED}, log files in {self.ears.directory}", *output])
+        return "\n".join([f"seed {SEED}, log files in {self.logs.directory}", *output])
 
     def bootstrap(self) -> None:
         """The initial bootstrap under faults: all members start at once, the first with the permit."""
         self.supervised.release(*NUMBERS)
         for _ in range(self.chance.randint(0, 3)):
             self.accidents.happen(drawn(self.chance))
-        self.ears.note(f"bootstrap, healed in {self.healed():.1f} s")
+        self.logs.note(f"bootstrap, healed in {self.healed():.1f} s")
         self.uuid = self.members.uuid(1)
         self.ledger.prepare()
 
@@ -87,15 +87,15 @@ class Storm:
             f"{seconds:.1f} s till {time.strftime('%H:%M:%S', time.gmtime(end))}"
             for seconds, end in self.ledger.pauses
         )
-        self.ears.note(f"round {number}: healed in {took:.1f} s, {text}, {self.accidents.counts}")
-        self.ears.note(f"round {number}: a majority was there, and no write for {pauses or 'no time'}")
+        self.logs.note(f"round {number}: healed in {took:.1f} s, {text}, {self.accidents.counts}")
+        self.logs.note(f"round {number}: a majority was there, and no write for {pauses or 'no time'}")
         self.longest_pause = max([self.longest_pause, *(seconds for seconds, _ in self.ledger.pauses)])
 
     def wipe(self, n: int) -> None:
         """Wipes a member's volume, but only once the others have continued without it. Until then, a write
         that it acknowledged may be on no other disk, and no database survives the loss of its only copy."""
         others = [other for other in NUMBERS if other != n]
-        self.ears.note(f"now: wipe {n}")
+        self.logs.note(f"now: wipe {n}")
         with self.supervised.held_down(n):
             self.members.kill(n)
             self.members.synced(*others, seconds=HEALING_SECONDS)
@@ -112,16 +112,16 @@ def storm(members: Members, tmp_path: Path) -> Iterator[Storm]:
             made.bootstrap()
             yield made
     finally:
-        made.ears.close()
+        made.logs.close()
 
 
 def test_storm(storm: Storm) -> None:
     # A fault during the initial bootstrap can make the first member repeat it.
-    creations = storm.ears.count("to create the cluster:")
+    creations = storm.logs.count("to create the cluster:")
     assert creations > 0
     for number in range(1, ROUNDS + 1):
         storm.round(number)
-    assert storm.ears.count("to create the cluster:") == creations, storm.evidence()
+    assert storm.logs.count("to create the cluster:") == creations, storm.evidence()
     print(f"{storm.accidents.counts} ends, {storm.supervised.starts} starts, {storm.ledger.verify()}")
     print(f"the longest time without a write while a majority was there: {storm.longest_pause:.1f} s")
 

@@ -104,7 +104,7 @@ def test_all_full_and_all_killed(small: Members, supervised: Supervised, whole_c
     small.kill(2)
     eventually(
         "one of them says what is wrong",
-        lambda: supervised.ears.count("the data volume has only") > 0,
+        lambda: supervised.logs.count("the data volume has only") > 0,
         HEALING_SECONDS,
     )
     with supervised.held_down(*NUMBERS):

@@ -105,9 +105,9 @@ def numbered(engine: FakeEngine, type_: str, names: str) -> list[Registration]:
     return found
 
 
-def shown(*ones: Registration) -> set[str]:
+def shown(*resources: Registration) -> set[str]:
     """Names of resources as they appear in the operations."""
-    return {f"{resource.type} {resource.name}" for resource in ones}
+    return {f"{resource.type} {resource.name}" for resource in resources}
 
 
 def touched(engine: FakeEngine) -> dict[str, str]:

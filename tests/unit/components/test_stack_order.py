@@ -188,10 +188,10 @@ def test_a_gcache_of_another_size_reaches_the_members_and_else_they_are_as_befor
 def test_servers_are_ordered_prepared_and_joined_beside_each_other(stacks: Stacks) -> None:
     engine = stacks.first(3)
     for names, type_ in (("db-#", GUEST), ("db-#-preparation", COMMAND), ("swarm-db-#", NODE)):
-        ones = numbered(engine, type_, names)
-        together = {resource.urn for resource in ones}
+        resources = numbered(engine, type_, names)
+        together = {resource.urn for resource in resources}
         assert len(together) == 3
-        assert not any(together & engine.before(resource) for resource in ones)
+        assert not any(together & engine.before(resource) for resource in resources)
 
 
 def test_no_server_waits_for_the_image_of_another(stacks: Stacks) -> None:

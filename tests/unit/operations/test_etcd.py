@@ -69,7 +69,7 @@ def target(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.mark.parametrize(
-    ("broken", "stale", "giver"),
+    ("broken", "stale", "donor"),
     [
         ({}, False, 1),
         ({1: "snapshot save"}, False, 2),
@@ -86,13 +86,13 @@ def test_a_snapshot_comes_from_the_first_member_with_a_quorum_that_gives_one(
     target: Path,
     broken: dict[int, str],
     stale: bool,
-    giver: int,
+    donor: int,
 ) -> None:
     for number, words in broken.items():
         failing(members[number - 1], words)
     snapshot(members, target, allow_stale=stale)
-    assert target.read_text() == f"etcd-{giver} /volumes/etcd-data/snapshot.part"
-    assert commands[-1] == (f"etcd-{giver}", "rm -f /volumes/etcd-data/snapshot.part*")
+    assert target.read_text() == f"etcd-{donor} /volumes/etcd-data/snapshot.part"
+    assert commands[-1] == (f"etcd-{donor}", "rm -f /volumes/etcd-data/snapshot.part*")
 
 
 @pytest.mark.parametrize(

@@ -45,12 +45,12 @@ class FakeRolledMember:
     words = ""
 
     def __init__(self) -> None:
-        self.heard = lambda: 0
+        self.received = lambda: 0
 
     def listen(self, _manager: Session, _service: str) -> int:
-        heard = self.heard()
-        self.words = f"db-3: SST: {heard} KiB received"
-        return heard
+        received = self.received()
+        self.words = f"db-3: SST: {received} KiB received"
+        return received
 
 
 class FakeMember:

@@ -153,10 +153,10 @@ class FakeMaria(FakeChannel):
         greeting += struct.pack("<HBHHB", 0xFFFF, 45, 2, 0x00FF, 21) + bytes(10) + SALT[8:] + b"\0"
         greeting += b"mysql_native_password\0"
         super().__init__(struct.pack("<I", len(greeting)) + greeting)
-        self.heard = b""
+        self.received = b""
 
     def sendall(self, data: bytes) -> None:
-        self.heard += data
+        self.received += data
 
 
 @pytest.mark.parametrize("password", ["plain", "Grüße-1789", "Żółw-100€", "🐢 'quoted\\"])
@@ -164,7 +164,7 @@ def test_a_password_is_sent_as_the_utf8_that_the_members_were_given(password: st
     server = FakeMaria()
     with pytest.raises(NoSqlError), sql.sql(FakeServer(channel=server), 3306, password):
         pytest.fail("the server says nothing more")
-    assert scramble_native_password(password.encode(), SALT) in server.heard
+    assert scramble_native_password(password.encode(), SALT) in server.received
 
 
 @pytest.fixture

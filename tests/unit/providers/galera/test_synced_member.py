@@ -328,8 +328,8 @@ def test_a_member_waits_as_long_as_another_one_moves_in_the_same_roll(
         PAUSED, roll="updating", phase="running, the update of its service is updating"
     )
     member.tasks = [(0, rolls), (600, view("one"))]
-    member.rolled.heard = lambda: int(clock.now)
+    member.rolled.received = lambda: int(clock.now)
     created(node_id="n1")
-    member.tasks, member.rolled.heard = [(0, rolls)], lambda: 7
+    member.tasks, member.rolled.received = [(0, rolls)], lambda: 7
     with pytest.raises(GaleraError, match="is updating; db-3: SST: 7 KiB received"):
         created(node_id="n1")

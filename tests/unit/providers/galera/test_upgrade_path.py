@@ -139,8 +139,8 @@ def test_steps_add_up_to_the_way(a: tuple[int, int], b: tuple[int, int], c: tupl
     [("10.11.14", "11.4.9", True), ("11.4.9", "11.8.6", False), ("11.8.2", "11.8.6", True)],
 )
 def test_system_versioned_tables_block_crossing_11_5(running: str, to: str, is_open: bool) -> None:
-    ones = [replace(member, versioned="shop.prices") for member in members(*[running] * 3)]
-    message = refusal(ones, "mariadb:x", release(to))
+    versioned = [replace(member, versioned="shop.prices") for member in members(*[running] * 3)]
+    message = refusal(versioned, "mariadb:x", release(to))
     assert (message == "") is is_open
     assert is_open or message.startswith("shop.prices is a table WITH SYSTEM VERSIONING")
 

@@ -63,8 +63,8 @@ class Cluster:
             member.data = list(self.branch)
             member.view, member.view_seqno = tuple(sorted(self.running)), len(self.branch)
 
-    def bootstrap(self, name: str, heard: frozenset[str], absent: frozenset[str]) -> None:
-        table = [self.answer(member) for member in sorted(heard | {name})]
+    def bootstrap(self, name: str, reachable: frozenset[str], absent: frozenset[str]) -> None:
+        table = [self.answer(member) for member in sorted(reachable | {name})]
         if self.running or self.decider.decide(name, table, absent).verdict != "bootstrap":
             return
         member = self.members[name]

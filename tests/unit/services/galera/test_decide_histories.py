@@ -113,15 +113,15 @@ def live(steps: list[tuple[object, ...]]) -> Cluster:
 
 
 @settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
-@given(steps=events, heard=st.frozensets(st.sampled_from(NAMES), min_size=1))
+@given(steps=events, reachable=st.frozensets(st.sampled_from(NAMES), min_size=1))
 def test_no_acknowledged_write_is_lost(
-    decider: Decider, steps: list[tuple[object, ...]], heard: frozenset[str]
+    decider: Decider, steps: list[tuple[object, ...]], reachable: frozenset[str]
 ) -> None:
     cluster = live(steps)
     for name in cluster.running():  # the power fails
         cluster.members[name].running = False
-    answers = [cluster.answer(name) for name in sorted(heard)]
-    for name in heard:
+    answers = [cluster.answer(name) for name in sorted(reachable)]
+    for name in reachable:
         if decider.decide(name, answers).verdict == "bootstrap":
             assert cluster.members[name].applied >= cluster.acknowledged
 
@@ -147,9 +147,9 @@ def test_two_candidates_that_reached_different_peers_share_a_voter(
     """This makes the election exclusive: any two candidates need the vote of the same member."""
     cluster = live(steps)
     needed: dict[str, set[str]] = {}
-    for heard in (first, second):
-        answers = [cluster.answer(name) for name in sorted(heard)]
-        for name in heard:
+    for reachable in (first, second):
+        answers = [cluster.answer(name) for name in sorted(reachable)]
+        for name in reachable:
             verdict = decider.decide(name, answers)
             if verdict.verdict == "bootstrap":
                 needed[name] = verdict.voters | {name}

@@ -94,14 +94,14 @@ def test_the_order_of_the_answers_does_not_matter(
 def test_the_winner_has_reached_all_required_members_and_has_the_highest_position(
     decider: Decider, table: list[Answer], absent: list[str]
 ) -> None:
-    heard = {answer.member: answer for answer in table}
+    reachable = {answer.member: answer for answer in table}
     for answer in table:
         verdict = decider.decide(answer.member, table, absent)
         if verdict.verdict != "bootstrap":
             continue
         assert answer.phase == "parked"
         assert answer.data == "position"
-        assert verdict.voters == set(heard) - {answer.member}
+        assert verdict.voters == set(reachable) - {answer.member}
         assert {other.phase for other in table} <= {"parked", "failed"}
         assert not left_behind(answer, table)
         positioned = [other for other in table if other.data == "position"]
@@ -113,7 +113,7 @@ def test_the_winner_has_reached_all_required_members_and_has_the_highest_positio
         newest = max(other.view_seqno for other in counting)
         for other in counting:
             if other.view_seqno in {newest, -1}:
-                assert set(other.view) - set(absent) <= set(heard), "somebody that counts was not heard"
+                assert set(other.view) - set(absent) <= set(reachable), "somebody that counts was not heard"
         for other in positioned:
             if other in deciding and other.seqno > answer.seqno:
                 assert any(forked(other, third) for third in positioned), "a higher position was passed over"

@@ -92,7 +92,7 @@ PRIMARY = f"answer member=galera-2 phase=primary uuid={UUID_A} lineage="
 
 
 @pytest.mark.parametrize(
-    ("own_lineage", "heard", "learnt"),
+    ("own_lineage", "peer_lineages", "learnt"),
     [
         ("5/aa", ["5/aa,12/bb"], "5/aa,12/bb"),
         ("-", ["12/bb"], "12/bb"),
@@ -104,10 +104,10 @@ PRIMARY = f"answer member=galera-2 phase=primary uuid={UUID_A} lineage="
     ],
 )
 def test_a_joiner_learns_the_last_point_it_missed(
-    shell: Shell, own_lineage: str, heard: list[str], learnt: str
+    shell: Shell, own_lineage: str, peer_lineages: list[str], learnt: str
 ) -> None:
     (shell.keep / "lineage").write_text(own_lineage + "\n")
-    answers = "".join(f"{PRIMARY}{lineage} view=-\n" for lineage in heard)
+    answers = "".join(f"{PRIMARY}{lineage} view=-\n" for lineage in peer_lineages)
     shell.run(f"learn_lineage {UUID_A}", stdin=answers)
     assert shell.run('noted "$keep_dir/lineage"') == learnt
 

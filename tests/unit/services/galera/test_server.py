@@ -71,7 +71,7 @@ def test_an_address_as_a_number(shell: Shell) -> None:
 
 
 @pytest.mark.parametrize(
-    ("resolved", "heard", "address"),
+    ("resolved", "peer_address", "address"),
     [
         ("10.0.0.5 10.0.0.6", "", "10.0.0.5"),
         ("172.18.0.3", "10.0.0.9", "172.18.0.3"),
@@ -80,11 +80,11 @@ def test_an_address_as_a_number(shell: Shell) -> None:
     ],
 )
 def test_our_address_is_the_one_peers_can_reach(
-    shell: Shell, resolved: str, heard: str, address: str
+    shell: Shell, resolved: str, peer_address: str, address: str
 ) -> None:
     shell.peers.program("hostname", "echo '172.18.0.3 10.0.0.5 fe80::1 '")
     shell.peers.program("getent", f"printf '%s STREAM\\n' {resolved}" if resolved else "exit 2")
-    script = f"own_address {heard}"
+    script = f"own_address {peer_address}"
     routes = shell.run_dir / "routes"
     routes.write_text(ROUTES)
     body = f"eval \"$(declare -f own_address | sed 's#/proc/net/route#{routes}#')\"; {script}"

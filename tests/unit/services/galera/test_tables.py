@@ -10,11 +10,11 @@ from tests.unit.services.galera.test_writer import FIRST, SECOND
 
 
 @pytest.mark.parametrize(
-    ("member", "status", "tells"),
+    ("member", "status", "is_reported"),
     [("m3", "synced yes u", True), ("m1", "synced yes u", False), ("m3", "synced no u", False)],
 )
 def test_the_oldest_member_of_a_primary_component_reports(
-    shell: Shell, member: str, status: str, tells: bool
+    shell: Shell, member: str, status: str, is_reported: bool
 ) -> None:
     for name, text in {"phase": "joining", "status": status, "was_primary": "yes"}.items():
         (shell.run_dir / name).write_text(f"{text}\n")
@@ -28,5 +28,5 @@ def test_the_oldest_member_of_a_primary_component_reports(
         timeout=30,
         check=False,
     )
-    assert done.stdout == ("engine\t1\ta.b\tAria\n" if tells else "")
+    assert done.stdout == ("engine\t1\ta.b\tAria\n" if is_reported else "")
     assert not list(shell.run_dir.glob("login.*")), "no password is left behind"
