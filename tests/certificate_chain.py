@@ -25,7 +25,7 @@ class Issued:
 
 
 def issue(name: str, by: Issued | None = None, *, host: str = "", days: int = 90) -> Issued:
-    """A server's certificate if `host` is given, else a CA's. Without `by` it signs itself."""
+    """Return a server's certificate if `host` is given, else a CA's. Without `by` it signs itself."""
     key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
     made = (

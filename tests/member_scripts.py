@@ -14,7 +14,8 @@ OVERLAYS = ("etcd", "percona")
 
 @cache
 def program_dir(source: Path = SOURCE) -> Path:
-    """A copy of `source`, which may be an earlier release's, without the folders that group its scripts.
+    """Return a copy of `source`, which may be an earlier release's, without the folders that group its
+    scripts.
 
     The copy is named after its content and is kept, because a container that mounts it may outlive the test.
     """

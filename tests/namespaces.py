@@ -26,7 +26,7 @@ class Namespaces:
             sleeper.wait()
 
     def add(self, name: str) -> int:
-        """A namespace of that name; returns the process that it can be entered by."""
+        """Return a namespace of that name; returns the process that it can be entered by."""
         own = Path("/proc/self/ns/net").readlink()
         sleeper = self._sleepers[name] = subprocess.Popen(["unshare", "-n", "sleep", "600"])
         while Path(f"/proc/{sleeper.pid}/ns/net").readlink() == own:
@@ -48,7 +48,7 @@ class Namespaces:
         return begun
 
     def run(self, where: str, command: str) -> "subprocess.CompletedProcess[str]":
-        """A shell command in one namespace."""
+        """Return a shell command in one namespace."""
         return subprocess.run(
             [*self._enter(where), "sh", "-euc", command],
             capture_output=True,
@@ -58,8 +58,10 @@ class Namespaces:
         )
 
     def reached(self, where: str, targets: Collection[Target], source: str = "") -> set[Target]:
-        """The targets that accept a connection from a namespace, made from the address `source`. All silent
-        ones share one timeout."""
+        """Return the targets that accept a connection from a namespace, made from the address `source`.
+
+        All silent ones share one timeout.
+        """
         words = [f"{address}:{port}" for address, port in targets]
         found = subprocess.run(
             [*self._enter(where), sys.executable, "-ISc", CONNECT, source, *words],

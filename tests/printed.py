@@ -5,5 +5,5 @@ from tools.terminal.layout import Part, lay_out
 
 
 def piped(*parts: Part) -> list[str]:
-    """The lines, with one space between columns."""
+    """Return the lines, with one space between columns."""
     return [" ".join(line.split()) for line in lay_out(parts, PIPE)]

@@ -17,7 +17,7 @@ def on_existing_servers() -> str:
 
 
 def uncommented(text: str, key: str) -> str:
-    """The text with the commented-out `key:` and the lines below it in effect."""
+    """Return the text with the commented-out `key:` and the lines below it in effect."""
     block = re.search(rf"(?m)^ *#{key}:\n(?: *#  .*\n)+", text)
     assert block, f"the example has no #{key}:"
     return text.replace(block[0], re.sub(r"(?m)^( *)#", r"\1", block[0]))

@@ -9,6 +9,6 @@ from services.replication.replication_agent.checks_privileges import (
 
 
 def grant_statements(account: str, *, is_mysql: bool) -> list[str]:
-    """The GRANT statements that the manual shows."""
+    """Return the GRANT statements that the manual shows."""
     groups = [needed(is_mysql=is_mysql) for needed in (to_replicate, to_cut_over, to_release_tables)]
     return [grant_statement(group, account) for group in groups if group]

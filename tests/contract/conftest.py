@@ -60,16 +60,16 @@ class RunningCloud:
 
     @property
     def url(self) -> str:
-        """The XML-RPC endpoint."""
+        """Return the XML-RPC endpoint."""
         return self._server.url
 
     @property
     def rest_url(self) -> str:
-        """The REST endpoint."""
+        """Return the REST endpoint."""
         return f"{self._server.base_url}{rest.ROOT}"
 
     def client(self, *, timeout: float = 10) -> SoftLayer.API.BaseClient:
-        """A stock client that reads no configuration of the machine."""
+        """Return a stock client that reads no configuration of the machine."""
         return SoftLayer.API.BaseClient(
             auth=BasicAuthentication(USERNAME, API_KEY),
             transport=XmlRpcTransport(endpoint_url=self.url, timeout=timeout),
@@ -77,7 +77,7 @@ class RunningCloud:
         )
 
     def control(self, verb: str, path: str, value: Any = None) -> Any:
-        """A request to the control plane, for example `control("GET", "orders")`."""
+        """Return a request to the control plane, for example `control("GET", "orders")`."""
         body = None if value is None else json.dumps(value).encode()
         url = f"{self._server.base_url}/control/{path}"
         request = urllib.request.Request(url, data=body, method=verb)
@@ -95,7 +95,7 @@ class RunningCloud:
         return found
 
     def call_count(self, service: str, method: str) -> int:
-        """How often a method was called, in whatever way the call ended."""
+        """Return how often a method was called, in whatever way the call ended."""
         counts: dict[str, int] = self.control("GET", "calls")["counts"]
         return counts.get(f"SoftLayer_{service.removeprefix('SoftLayer_')}::{method}", 0)
 
@@ -131,19 +131,19 @@ def start_cloud(tmp_path: Path) -> Iterator[Callable[..., RunningCloud]]:
 
 @pytest.fixture
 def cloud(start_cloud: Callable[..., RunningCloud]) -> RunningCloud:
-    """A running cloud in which provisioning takes no time."""
+    """Return a running cloud in which provisioning takes no time."""
     return start_cloud()
 
 
 @pytest.fixture
 def client(cloud: RunningCloud) -> SoftLayer.API.BaseClient:
-    """A stock client of `cloud`."""
+    """Return a stock client of `cloud`."""
     return cloud.client()
 
 
 @pytest.fixture
 def public_key() -> str:
-    """An SSH public key."""
+    """Return an SSH public key."""
     return PUBLIC_KEY
 
 
@@ -154,7 +154,7 @@ def slcli(cloud: RunningCloud, tmp_path: Path) -> Callable[..., Any]:
 
 
 def slcli_on(cloud: RunningCloud, place: Path, api_key: str = API_KEY) -> Callable[..., Any]:
-    """The stock slcli of one user; a refusal is raised as the stock package raises it."""
+    """Return the stock slcli of one user; a refusal is raised as the stock package raises it."""
     config = place / "slcli.conf"
     config.write_text(
         f"[softlayer]\nusername = {USERNAME}\napi_key = {api_key}\nendpoint_url = {cloud.url}\ntimeout = 60\n"

@@ -20,7 +20,7 @@ LOOKUP = "mask[id,hostname,provisionDate,activeTransaction[transactionStatus[nam
 
 
 def wanted(hostname: str = "db-1", **changes: Any) -> dict[str, Any]:
-    """A create request as the stock manager sends it."""
+    """Return a create request as the stock manager sends it."""
     return {
         "hostname": hostname,
         "domain": "example.com",
@@ -66,7 +66,7 @@ def ready(client: SoftLayer.API.BaseClient, guest_id: int) -> dict[str, Any]:
 
 
 def gone(client: SoftLayer.API.BaseClient, guest_id: int) -> bool:
-    """Whether the guest cannot be found any more."""
+    """Return whether the guest cannot be found any more."""
     try:
         client.call("Virtual_Guest", "getObject", id=guest_id, mask="mask[id]")
     except SoftLayer.SoftLayerAPIError as error:

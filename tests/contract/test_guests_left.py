@@ -105,7 +105,7 @@ def test_an_order_of_other_names_is_not_ours(cloud: RunningCloud, state: list[st
 
 @pytest.fixture
 def config_file(cloud: RunningCloud, tmp_path: Path) -> Path:
-    """A config whose key only another backend can decrypt."""
+    """Return a config whose key only another backend can decrypt."""
     cloud_section = {"endpoint": cloud.url, "username": USERNAME, "apiKey": {"secure": "v1:sealed"}}
     sections = {"cloud": cloud_section, "servers": {"domain": "example.com"}}
     file = tmp_path / f"Pulumi.{STACK}.yaml"

@@ -23,14 +23,14 @@ HELP = (
 
 @pytest.fixture
 def web(client: SoftLayer.API.BaseClient) -> int:
-    """A guest with disks of 25 and 100 GB."""
+    """Return a guest with disks of 25 and 100 GB."""
     guest_id = place(client, "web")
     ready(client, guest_id)
     return guest_id
 
 
 def capacities(client: SoftLayer.API.BaseClient, guest_id: int) -> dict[str, int]:
-    """The size of each disk according to the API."""
+    """Return the size of each disk according to the API."""
     devices = client.call(
         "Virtual_Guest", "getBlockDevices", id=guest_id, mask="device,diskImage[capacity,type]"
     )

@@ -15,7 +15,7 @@ GUEST = "vs create -D example.com -d tor01 --os DEBIAN_12_64 --host-id"
 
 @pytest.fixture
 def host(slcli: Callable[..., Any], client: SoftLayer.API.BaseClient) -> str:
-    """The id of a host that is billed by the hour."""
+    """Return the id of a host that is billed by the hour."""
     assert "3.2" in str(slcli(*HOST.split(), "--verify"))
     assert client.call("Account", "getDedicatedHosts") == []
     slcli(*HOST.split())

@@ -14,7 +14,7 @@ FROM = "vs create -H copy -D example.com -d tor01 --flavor B1_2X8X25 --image"
 
 @pytest.fixture
 def web(client: SoftLayer.API.BaseClient) -> int:
-    """A guest with disks of 25 and 100 GB."""
+    """Return a guest with disks of 25 and 100 GB."""
     guest_id = place(client, "web")
     ready(client, guest_id)
     return guest_id

@@ -63,7 +63,7 @@ class Account:
             ready(self.client, guest)
 
     def words(self, command: str) -> Iterator[str]:
-        """The words of a command with the ids that they ask for."""
+        """Yield the words of a command with the ids that they ask for."""
         for name, call in LATER.items():
             if f"{{{name}}}" in command:
                 found = self.client.call(*call)
@@ -76,7 +76,7 @@ class Account:
 
 
 def outcome(slcli: Callable[..., Any], words: Iterator[str]) -> str:
-    """How a command ended."""
+    """Return how a command ended."""
     try:
         output, ended = str(slcli(*words, answer="y\ny\n")), "works"
     except (SoftLayer.SoftLayerError, AssertionError, TypeError) as error:

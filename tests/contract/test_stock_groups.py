@@ -11,7 +11,7 @@ from tests.contract.stock import CREATE, gone, place, ready, until, wanted
 
 
 def make_group(client: SoftLayer.API.BaseClient, name: str = "spread", datacenter: str = "tor01") -> int:
-    """A placement group in a datacenter, by the stock manager."""
+    """Return a placement group in a datacenter, by the stock manager."""
     manager = SoftLayer.PlacementManager(client)
     (router,) = manager.get_backend_router_id_from_hostname(f"bcr01a.{datacenter}")
     (rule,) = manager.get_rule_id_from_name("spread")

@@ -62,7 +62,7 @@ LIKENESS = (
 
 
 def client_of(url: str) -> SoftLayer.API.BaseClient:
-    """A stock client of its own."""
+    """Return a stock client of its own."""
     transport = XmlRpcTransport(endpoint_url=url, timeout=10)
     auth = BasicAuthentication(USERNAME, API_KEY)
     return SoftLayer.API.BaseClient(auth=auth, transport=transport, config_file=os.devnull)
@@ -109,7 +109,7 @@ def order_until_killed(database: Path, moment: int, names: list[str]) -> dict[st
 
 
 def likeness(client: SoftLayer.API.BaseClient, guest_id: int) -> dict[str, Any]:
-    """What a guest has in common with others of its kind, once it is ready."""
+    """Return what a guest has in common with others of its kind, once it is ready."""
     ready(client, guest_id)
     found: dict[str, Any] = client.call("Virtual_Guest", "getObject", id=guest_id, mask=LIKENESS)
     return found

@@ -16,7 +16,7 @@ from tests.contract.stock import place, ready, wanted
 
 @pytest.fixture
 def rest(cloud: RunningCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> SoftLayer.API.BaseClient:
-    """A client built from a config file, which picks REST because of the endpoint's path."""
+    """Return a client built from a config file, which picks REST because of the endpoint's path."""
     for name in ("SL_USERNAME", "SL_API_KEY", "https_proxy", "HTTPS_PROXY"):
         monkeypatch.delenv(name, raising=False)
     config = tmp_path / "rest.conf"

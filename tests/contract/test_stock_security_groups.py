@@ -12,7 +12,7 @@ SSH = {"direction": "ingress", "protocol": "tcp", "portRangeMin": 22, "portRange
 
 
 def components(client: SoftLayer.API.BaseClient, guest: int) -> dict[int, int]:
-    """The ids of a guest's network components by their port, 0 for the private one."""
+    """Return the ids of a guest's network components by their port, 0 for the private one."""
     found = client.call("Virtual_Guest", "getNetworkComponents", id=guest, mask="mask[id,port]")
     return {component["port"]: component["id"] for component in found}
 

@@ -46,7 +46,7 @@ class Way(Protocol):
         """Order the server; its id."""
 
     def names(self) -> list[str]:
-        """The host names of all servers."""
+        """Return the host names of all servers."""
 
     def shown(self, guest_id: int) -> tuple[str, str, str, str] | None:
         """Host name, datacenter, flavor and public address; None when there is no such server."""
@@ -237,7 +237,7 @@ WAYS: tuple[type[Way], ...] = (Program, Manager, Slcli)
 
 
 def left(cloud: RunningCloud) -> list[dict[str, Any]]:
-    """The servers of a cloud without what differs at each order, and without the program's mark."""
+    """Return the servers of a cloud without what differs at each order, and without the program's mark."""
     return [
         {name: guest[name] for name in SERVER} | {"tags": [tag for tag in guest["tags"] if tag != MARK]}
         for guest in cloud.control("GET", "guests")

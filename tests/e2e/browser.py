@@ -37,11 +37,11 @@ class Browser:
 
     @property
     def text(self) -> str:
-        """What a reader sees."""
+        """Return what a reader sees."""
         return self._driver.find_element(By.TAG_NAME, "body").text
 
     def find(self, selector: str) -> WebElement:
-        """The first element of a CSS selector, as soon as it is there."""
+        """Return the first element of a CSS selector, as soon as it is there."""
         waiting = WebDriverWait(self._driver, PATIENCE_SECONDS)
         return waiting.until(lambda driver: driver.find_element(By.CSS_SELECTOR, selector))
 
@@ -84,7 +84,7 @@ class Browser:
 
 @contextmanager
 def browser(profile: Path, *switches: str) -> Iterator[Browser]:
-    """A browser with an empty profile, ended at the end. Raises NoBrowserError where there is none."""
+    """Yield a browser with an empty profile, ended at the end. Raises NoBrowserError where there is none."""
     program = shutil.which("chromium") or shutil.which("chromium-browser")
     driver_program = shutil.which("chromedriver")
     if not program or not driver_program:

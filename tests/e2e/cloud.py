@@ -80,7 +80,7 @@ def sandbox_up() -> Iterator[None]:
 
 @contextmanager
 def alone() -> Iterator[None]:
-    """A lock around whatever concurrent test runs share."""
+    """Yield a lock around whatever concurrent test runs share."""
     with (_LOCKS / "e2e-turn.lock").open("w") as turn:
         fcntl.flock(turn, fcntl.LOCK_EX)
         yield
@@ -96,7 +96,7 @@ def _nobody_holds(users: TextIO) -> bool:
 
 
 def control(path: str, body: object = None, method: str | None = None) -> Any:
-    """A request to the sandbox's control API; with a body, a command."""
+    """Return a request to the sandbox's control API; with a body, a command."""
     request = urllib.request.Request(
         f"{CONTROL}/{path}",
         data=None if body is None else json.dumps(body).encode(),
@@ -107,7 +107,7 @@ def control(path: str, body: object = None, method: str | None = None) -> Any:
 
 
 def answers() -> bool:
-    """Whether the API of this checkout's sandbox answers; another checkout's does not count."""
+    """Return whether the API of this checkout's sandbox answers; another checkout's does not count."""
     if serving.running(checkout_layout()) is None:
         return False
     try:
@@ -118,7 +118,7 @@ def answers() -> bool:
 
 
 def ordered(prefix: str) -> dict[str, int]:
-    """How often each server with this name prefix was ever ordered, by host name."""
+    """Return how often each server with this name prefix was ever ordered, by host name."""
     counts: dict[str, int] = control("orders")["orderedByName"]
     return {name.split(".")[0]: count for name, count in counts.items() if name.startswith(prefix)}
 
@@ -137,7 +137,7 @@ def cancel_by_hand(guest: object) -> None:
 
 
 def guests(prefix: str) -> list[str]:
-    """The host names of existing guests, sorted, once for each guest."""
+    """Return the host names of existing guests, sorted, once for each guest."""
     return sorted(guest["hostname"] for guest in control("guests") if guest["hostname"].startswith(prefix))
 
 
@@ -152,7 +152,7 @@ def faults(*scripts: dict[str, Any]) -> Iterator[None]:
 
 
 def docker(*words: str, timeout: float = 60) -> str:
-    """The machine's own docker, on which the servers are containers."""
+    """Return the machine's own docker, on which the servers are containers."""
     done = subprocess.run(["docker", *words], capture_output=True, text=True, timeout=timeout, check=False)
     assert done.returncode == 0, f"docker {' '.join(words)}: {done.stderr}"
     return done.stdout.strip()
@@ -168,12 +168,12 @@ def node_container(hostname: str) -> str:
 
 
 def on_node(hostname: str, command: str) -> str:
-    """The output of a shell command on a server, bypassing SSH and the firewall."""
+    """Return the output of a shell command on a server, bypassing SSH and the firewall."""
     return docker("exec", node_container(hostname), "sh", "-c", command)
 
 
 def seen_on(hostname: str) -> str:
-    """What anybody on a server can read: command lines, environments, containers and their logs."""
+    """Return what anybody on a server can read: command lines, environments, containers and their logs."""
     return on_node(
         hostname,
         "cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ 2>/dev/null;"  # processes end meanwhile
@@ -182,7 +182,9 @@ def seen_on(hostname: str) -> str:
 
 
 def member_logs(hostname: str) -> str:
-    """The last log lines of a server's members and load balancers, also exited ones, for a failed test."""
+    """Return the last log lines of a server's members and load balancers, also exited ones, for a failed
+    test.
+    """
     return on_node(
         hostname,
         "for c in $(docker ps -aq --filter name=galera --filter name=load-balancer); do"

@@ -46,7 +46,7 @@ class Cluster:
 
     @classmethod
     def of(cls, outputs: dict[str, Any]) -> "Cluster":
-        """The cluster that a stack's outputs describe."""
+        """Return the cluster that a stack's outputs describe."""
         hosts = {
             member["member"]: (host["hostname"], member["service"])
             for host in outputs["access"]["hosts"]
@@ -74,11 +74,11 @@ class Cluster:
         return [member.endpoint for member in self.members]
 
     def on(self, member: Member, command: str) -> str:
-        """The output of a shell command on the member's server, bypassing SSH and the firewall."""
+        """Return the output of a shell command on the member's server, bypassing SSH and the firewall."""
         return docker("exec", member.container, "sh", "-c", command)
 
     def status(self, member: Member) -> dict[str, str]:
-        """The member's wsrep status; empty when it does not answer."""
+        """Return the member's wsrep status; empty when it does not answer."""
         return wsrep(member.endpoint, self.password)
 
     def ask(self, member: Member, sql: str) -> list[tuple[Any, ...]]:
@@ -86,7 +86,7 @@ class Cluster:
         return ask(member.endpoint, self.password, sql)
 
     def containers(self) -> dict[str, str]:
-        """The container of each member, and since when it runs."""
+        """Return the container of each member, and since when it runs."""
         look = "docker inspect --format '{{.Id}} {{.State.StartedAt}}' $(docker ps -q --filter %s)"
         return {member.name: self.on(member, look % of_service(member)) for member in self.members}
 
@@ -181,7 +181,9 @@ class Cluster:
             raise AssertionError(message) from exc
 
     def _is_gone(self, member: Member) -> bool:
-        """Whether no container runs, and none is about to: the swarm completes a start before it stops it."""
+        """Return whether no container runs, and none is about to: the swarm completes a start before it stops
+        it.
+        """
         tasks = f"docker service ps {member.service} --filter node={member.hostname}"
         states = self.on(self.members[0], tasks + " --format '{{.CurrentState}}'")
         return not re.search("Ready|Starting|Running", states) and not self.on(
@@ -197,11 +199,11 @@ class Cluster:
         return int(found) > 0
 
     def log(self, member: Member) -> str:
-        """The whole log of the member's running container."""
+        """Return the whole log of the member's running container."""
         return self.on(member, f"docker logs $(docker ps -q --filter {of_service(member)}) 2>&1")
 
     def evidence(self, member: Member, lines: int = 12) -> str:
-        """The last status lines of the member's newest container."""
+        """Return the last status lines of the member's newest container."""
         return self.on(
             member,
             f"c=$(docker ps -aq --filter {of_service(member)} | head -n 1);"
@@ -210,7 +212,7 @@ class Cluster:
 
 
 def _switched(member: Member, *, on: bool) -> str:
-    """The command on a manager that starts the member, or stops it gracefully.
+    """Return the command on a manager that starts the member, or stops it gracefully.
 
     A service that already has that replica count is left alone: an update would make the swarm forget a task
     that waits for its server (moby/moby#53722).
@@ -224,12 +226,12 @@ def _switched(member: Member, *, on: bool) -> str:
 
 
 def of_service(member: Member) -> str:
-    """The filter of `docker ps` that selects the member's containers."""
+    """Return the filter of `docker ps` that selects the member's containers."""
     return f"label=com.docker.swarm.service.name={member.service}"
 
 
 def _is_whole(states: Sequence[str]) -> bool:
-    """Whether all nodes are ready and all tasks run.
+    """Return whether all nodes are ready and all tasks run.
 
     Of lines such as `node Ready`, `wanted 3/3 (max 1 per node)`, `task Running 5 seconds ago`.
     """

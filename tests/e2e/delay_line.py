@@ -47,7 +47,7 @@ def _open_queue() -> socket.socket:
 
 
 def _arrived(queue: socket.socket) -> Iterator[bytes]:
-    """The numbers of the packets that wait. Each is at the start of its message's first attribute."""
+    """Yield the numbers of the packets that wait. Each is at the start of its message's first attribute."""
     with contextlib.suppress(OSError):  # none is left, or the kernel has dropped some
         while True:
             message = queue.recv(4096, socket.MSG_DONTWAIT)

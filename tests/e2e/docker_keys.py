@@ -202,7 +202,7 @@ APART: Mapping[str, str] = {
 
 
 def merged(config: Mapping[str, Any], further: Mapping[str, Any]) -> dict[str, Any]:
-    """A configuration with another one's keys merged over it."""
+    """Return a configuration with another one's keys merged over it."""
     return {
         **config,
         **{

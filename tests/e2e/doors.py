@@ -10,7 +10,7 @@ REFUSED_LIMIT_SECONDS = 20.0
 
 
 def balancer_ports(outputs: dict[str, Any], port: str) -> list[Endpoint]:
-    """One port of the load balancers on all servers: "writer", "reader" or "stats"."""
+    """Return one port of the load balancers on all servers: "writer", "reader" or "stats"."""
     return [
         Endpoint(endpoint["server"], endpoint["host"], int(endpoint["port"]))
         for endpoint in outputs["loadBalancer"][port]
@@ -23,7 +23,7 @@ def behind(endpoint: Endpoint, password: str) -> str:
 
 
 def writers(outputs: dict[str, Any]) -> set[str]:
-    """The members that the load balancers of all servers send writes to."""
+    """Return the members that the load balancers of all servers send writes to."""
     return {
         behind(endpoint, outputs["databaseRootPassword"]) for endpoint in balancer_ports(outputs, "writer")
     }

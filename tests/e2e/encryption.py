@@ -15,7 +15,7 @@ _INSERT = f"INSERT INTO overheard.words VALUES (NULL, REPEAT(REVERSE('{WORD[::-1
 
 
 def believes(cluster: Cluster, authority: str) -> bool:
-    """Whether a client that trusts only this CA can connect to each member."""
+    """Return whether a client that trusts only this CA can connect to each member."""
     for endpoint in cluster.endpoints:
         context = ssl.create_default_context(cadata=authority)
         try:
@@ -46,7 +46,7 @@ def changes_over_and_back(stack: Stack, cluster: Cluster) -> None:
 
 
 def _is_plaintext(cluster: Cluster, way: str) -> bool:
-    """Whether a row that reaches the last member this way crosses the network in plain text."""
+    """Return whether a row that reaches the last member this way crosses the network in plain text."""
     first, *_, last = cluster.members
     cluster.ask(first, "CREATE DATABASE IF NOT EXISTS overheard")
     cluster.ask(first, "CREATE TABLE IF NOT EXISTS overheard.words (id SERIAL PRIMARY KEY, word TEXT)")

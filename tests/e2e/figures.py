@@ -25,7 +25,7 @@ class Figures:
     password: str
 
     def read(self, path: str, **parameters: str) -> str:
-        """The text at any path."""
+        """Return the text at any path."""
         login = base64.b64encode(f"{PAGE_USER}:{self.password}".encode()).decode()
         address = f"{self.url}/{path}?{urllib.parse.urlencode(parameters)}"
         asked = urllib.request.Request(address, headers={"Authorization": f"Basic {login}"})
@@ -36,17 +36,17 @@ class Figures:
         return json.loads(self.read(f"api/v1/{path}", **parameters))["data"]
 
     def page(self, **shown: str) -> str:
-        """The text of one of the stack's own pages, without markup. shown: `show`, `name` and `for`."""
+        """Return the text of a page of the stack, without markup. shown: `show`, `name` and `for`."""
         _, _, body = self.read(OVERVIEW, **shown).partition("<body>")
         return " ".join(html.unescape(re.sub("<[^>]*>", " ", body)).split())
 
     def of(self, query: str) -> dict[str, float]:
-        """The answer to a query, by instance."""
+        """Return the answer to a query, by instance."""
         found = self.ask("query", query=query)["result"]
         return {sample["metric"].get("instance", ""): float(sample["value"][1]) for sample in found}
 
     def unanswered(self, *absent: str, **chosen: str) -> set[str]:
-        """The dashboards' queries without a result. chosen: the `member` and the `server` to show.
+        """Return the dashboards' queries without a result. chosen: the `member` and the `server` to show.
 
         absent: words in queries that cannot have a result in this stack.
         """
@@ -55,7 +55,7 @@ class Figures:
 
 
 def queries(**chosen: str) -> Iterator[str]:
-    """The queries of all panels of all dashboards."""
+    """Yield the queries of all panels of all dashboards."""
     for board in sorted(DASHBOARDS.glob("*.json")):
         for panel in json.loads(board.read_text())["panels"]:
             for target in panel["targets"]:

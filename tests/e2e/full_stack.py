@@ -13,7 +13,7 @@ from tests.e2e.stack import ROOT, Stack, temporary_stack
 
 @contextmanager
 def full_stack(name: str, directory: Path, keys: Mapping[str, Any] | None = None) -> Iterator[Stack]:
-    """The stack as the checkout has it, on the cloud and with the key of a test; the sandbox is up.
+    """Yield the stack as the checkout has it, on the cloud and with the key of a test; the sandbox is up.
 
     keys: sections of its configuration with further keys, or with others.
     """
@@ -25,7 +25,7 @@ def full_stack(name: str, directory: Path, keys: Mapping[str, Any] | None = None
 
 
 def images_of(config: Mapping[str, Any]) -> tuple[str, ...]:
-    """The images of this configuration, which may enable more than the checkout's."""
+    """Return the images of this configuration, which may enable more than the checkout's."""
     settings = parse(config, "dev-full", ROOT)
     assert isinstance(settings, Settings), settings
     return settings.images

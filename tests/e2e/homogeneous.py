@@ -16,7 +16,7 @@ PATIENCE = 300.0
 
 @contextmanager
 def deployed(name: str, directory: Path, subnet: str = "172.16.105.0/24", **changes: Any) -> Iterator[Stack]:
-    """The stack after its first `up`; it is destroyed at the end."""
+    """Yield the stack after its first `up`; it is destroyed at the end."""
     bring_images(Etcd().image)
     with temporary_stack(
         name,

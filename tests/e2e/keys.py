@@ -34,7 +34,7 @@ class Keys:
             self._context.load_cert_chain(both)
 
     def call(self, endpoint: str, path: str, **body: Any) -> dict[str, Any]:
-        """One call of etcd's JSON API. Raises OSError when it cannot be had."""
+        """Return one call of etcd's JSON API. Raises OSError when it cannot be had."""
         url = urlsplit(endpoint)
         assert url.hostname is not None
         connection = http.client.HTTPSConnection(
@@ -75,7 +75,7 @@ class Keys:
         return base64.b64decode(found[0]["value"]).decode() if found else None
 
     def names(self, prefix: str, endpoint: str | None = None) -> set[str]:
-        """All keys that begin so."""
+        """Return all keys that begin so."""
         end = prefix[:-1] + chr(ord(prefix[-1]) + 1)
         answer = self._any(endpoint, "kv/range", key=_packed(prefix), range_end=_packed(end), keys_only=True)
         return {base64.b64decode(entry["key"]).decode() for entry in answer.get("kvs") or []}
@@ -89,7 +89,7 @@ class Keys:
         }
 
     def voters(self) -> list[str]:
-        """Names of the members that vote."""
+        """Return names of the members that vote."""
         return sorted(name for name, (_, votes) in self.members().items() if votes)
 
     def _any(self, endpoint: str | None, path: str, **body: Any) -> dict[str, Any]:

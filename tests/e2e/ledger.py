@@ -24,7 +24,7 @@ class Endpoint:
 
 
 def endpoints_of(outputs: dict[str, Any]) -> list[Endpoint]:
-    """The members' endpoints from the stack's outputs."""
+    """Return the members' endpoints from the stack's outputs."""
     return [Endpoint(e["member"], e["host"], int(e["port"])) for e in outputs["database"]["endpoints"]]
 
 
@@ -75,7 +75,7 @@ def ask(
 
 
 def wsrep(endpoint: Endpoint, password: str, *, user: str = "root") -> dict[str, str]:
-    """The member's wsrep status, or an empty mapping when it does not answer."""
+    """Return the member's wsrep status, or an empty mapping when it does not answer."""
     sql = "SHOW GLOBAL STATUS LIKE 'wsrep%'"
     try:
         rows = ask(endpoint, password, sql, CLIENT_TIMEOUT_SECONDS, user=user)
@@ -144,7 +144,10 @@ class Ledger(ledger.Ledger):
         return connect(endpoint, self._own, self.name, user=self.name, seconds=seconds)
 
     def status(self, endpoint: Endpoint) -> dict[str, str]:
-        """The member's wsrep status, also while root's password changes; empty when it does not answer."""
+        """Return the member's wsrep status, also while root's password changes.
+
+        The result is empty when it does not answer.
+        """
         return wsrep(endpoint, self._own, user=self.name)
 
     def lost_on(self, endpoint: Endpoint) -> set[int]:

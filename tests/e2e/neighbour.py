@@ -29,7 +29,7 @@ ss -Hltn | ports | sed 's/^/listening /'
 
 
 def listening_ports(hostname: str) -> tuple[set[int], set[int]]:
-    """The TCP and UDP ports of a server and of its containers.
+    """Return the TCP and UDP ports of a server and of its containers.
 
     Left out are Docker's resolver, and the ephemeral UDP ports at which clients of DNS and NTP get answers.
     """

@@ -64,7 +64,7 @@ def main(arguments: list[str] | None = None) -> int:
 
 @contextmanager
 def busy_stack(scratch: Path, **changes: Any) -> Iterator[Stack]:
-    """A stack with clients and a backup; it is gone at the end. changes: of its configuration."""
+    """Yield a stack with clients and a backup; it is gone at the end. changes: of its configuration."""
     on = {f"{section}__enabled": True for section in _ON}
     with sandbox_up():
         bring_images(

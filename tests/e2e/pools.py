@@ -95,7 +95,7 @@ class Pools:
             time.sleep(0.2)
 
     def orphans(self, members: Sequence[Endpoint], root_password: str, seconds: float) -> Iterator[str]:
-        """What the members still hold for the closed pools after that time."""
+        """Yield what the members still hold for the closed pools after that time."""
         held = " UNION ALL ".join(
             [f"SELECT 'the lock {lock}' FROM DUAL WHERE NOT IS_FREE_LOCK('{lock}')" for lock in self.locks]
             + [f"SELECT CONCAT('the session ', id) FROM information_schema.processlist WHERE user = '{USER}'"]

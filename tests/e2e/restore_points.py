@@ -21,7 +21,10 @@ def next_second() -> str:
 
 
 def restore_point() -> str:
-    """A time after all that was committed so far and before all that will be. The binary log has seconds."""
+    """Return a time after all that was committed so far and before all that will be.
+
+    The binary log has seconds.
+    """
     point = next_second()
     next_second()
     return point

@@ -82,17 +82,17 @@ class Stack:
         return self.run("up", "--yes", "--skip-preview", timeout=timeout, check=check)
 
     def make(self, target: str, *words: str) -> subprocess.CompletedProcess[str]:
-        """A command of the operator's that needs no config file."""
+        """Return a command of the operator's that needs no config file."""
         command = ["make", "--no-print-directory", target, f"STACK={self.name}", *words]
         return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=300, check=False)
 
     def preview(self, *, check: bool = True) -> dict[str, Any]:
-        """The plan as Pulumi's JSON; `changes` counts the steps by kind."""
+        """Return the plan as Pulumi's JSON; `changes` counts the steps by kind."""
         done = self.run("preview", "--json", check=check)
         return dict(json.loads(done.stdout))
 
     def changes(self) -> dict[str, list[str]]:
-        """What a preview would do: kind of step to the URNs it concerns, without what stays the same."""
+        """Return what a preview would do: kind of step to the URNs it concerns, without unchanged ones."""
         plan: dict[str, list[str]] = {}
         for step in self.preview().get("steps", []):
             if step["op"] not in {"same", "read"}:
@@ -162,7 +162,7 @@ class EngineRun:
             raise EngineFailedError(message)
 
     def has_printed(self, *words: str) -> bool:
-        """Whether one line of the output holds all these words."""
+        """Return whether one line of the output holds all these words."""
         return any(all(word in line for word in words) for line in list(self.lines))
 
     def kill(self, how: signal.Signals) -> None:
@@ -183,7 +183,7 @@ def await_condition(what: str, holds: Callable[[], bool], timeout: float, every:
 
 
 def dev_config() -> dict[str, Any]:
-    """The dev stack's config, the one that users try first."""
+    """Return the dev stack's config, the one that users try first."""
     return dict(stack_file.read(ROOT / "Pulumi.dev.yaml"))
 
 
@@ -193,7 +193,7 @@ IN_USE: list[Stack] = []
 
 @contextmanager
 def temporary_stack(name: str, directory: Path, **changes: Any) -> Iterator[Stack]:
-    """A stack that is destroyed and removed at the end, also when the test failed."""
+    """Yield a stack that is destroyed and removed at the end, also when the test failed."""
     stack = Stack(name=name, config_file=directory / f"Pulumi.{name}.yaml", config=dev_config())
     stack.set("cloud.sshKeyFile", str(directory / f"{name}_ed25519"))
     for key, value in changes.items():

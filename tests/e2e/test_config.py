@@ -17,7 +17,7 @@ NAME = "test-config"
 
 @pytest.fixture
 def file():
-    """The dev stack's file, as a Windows editor saves it."""
+    """Yield the dev stack's file, as a Windows editor saves it."""
     path = ROOT / f"Pulumi.{NAME}.yaml"
     path.write_text((ROOT / "Pulumi.dev.yaml").read_text(), "utf-8-sig", newline="\r\n")
     yield path

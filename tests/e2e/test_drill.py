@@ -57,7 +57,7 @@ def databases(site: Site) -> set[str]:
 
 
 def silences(site: Site) -> dict[str, str]:
-    """The alerts of each active silence of a drill, by its ID."""
+    """Return the alerts of each active silence of a drill, by its ID."""
     manager = Figures(url=site.outputs["monitoring"]["alerts"], password=site.outputs["monitoringPassword"])
     active = [
         silence

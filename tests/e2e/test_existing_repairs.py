@@ -34,7 +34,7 @@ UP = "galera-swarm up"
 
 
 def printed(page: str, heading: str) -> list[str]:
-    """The blocks of commands in one section of the manual."""
+    """Return the blocks of commands in one section of the manual."""
     section = (ROOT / "docs" / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
 

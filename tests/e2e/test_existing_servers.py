@@ -278,7 +278,9 @@ def test_down_undoes_everything_and_keeps_the_data(site: Site) -> None:
 
 @contextmanager
 def private_registry(site: Site, name: str, password: str) -> Iterator[str]:
-    """The sandbox's images behind a password, at the address that is yielded, on that server's loopback."""
+    """Yield the sandbox's images behind a password, at the address that is yielded, on that server's
+    loopback.
+    """
     layout, accounts = checkout_layout(), site.keys / "htpasswd"
     accounts.write_bytes(b"ci:" + bcrypt.hashpw(password.encode(), bcrypt.gensalt(4)) + b"\n")
     settings = ("AUTH=htpasswd", "AUTH_HTPASSWD_REALM=test", "AUTH_HTPASSWD_PATH=/htpasswd")

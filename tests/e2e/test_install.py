@@ -64,7 +64,7 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def command(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The installed `galera-swarm`."""
+    """Return the installed `galera-swarm`."""
     place = tmp_path_factory.mktemp("installed")
     run(sys.executable, "-m", "venv", "venv", cwd=place)
     run("venv/bin/pip", "install", "--no-index", wheel, cwd=place)
@@ -125,7 +125,7 @@ def test_a_colleague_gets_the_pinned_version_from_the_project_alone(command: Pat
 
 
 def quickstart() -> dict[str, str]:
-    """The commands of the quickstart, by the heading of their section."""
+    """Return the commands of the quickstart, by the heading of their section."""
     _, *sections = re.split(r"(?m)^## ", (ROOT / "docs/tutorial/quickstart.md").read_text())
     return {
         section.partition("\n")[0]: "".join(re.findall(r"(?ms)^```sh\n(.*?)^```", section))

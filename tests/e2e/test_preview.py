@@ -32,7 +32,7 @@ def site(running_sandbox: None) -> Iterator[Site]:
 
 
 def run(site: Site, *words: str, status: int = 0) -> str:
-    """What a command prints; its errors if it has to fail."""
+    """Return what a command prints; its errors if it has to fail."""
     done = site.command(*words)
     print(done.stdout + done.stderr)
     assert done.returncode == status
@@ -44,7 +44,7 @@ def sql(site: Site, statements: str) -> str:
 
 
 def snapshot(site: Site) -> dict[str, str]:
-    """The running container of each service, and the definition and grants of each account."""
+    """Return the running container of each service, and the definition and grants of each account."""
     listing = """docker ps --format '{{.Label "com.docker.swarm.service.name"}} {{.ID}}'"""
     found = dict(line.split() for line in site.servers()[0].run(listing).splitlines())
     cluster, member = site.cluster, site.cluster.members[0]

@@ -40,7 +40,7 @@ def run(command: str, *words: str, stdin: str = "") -> subprocess.CompletedProce
 
 
 def galera_swarm(command: str, *words: str, stdin: str = "") -> str:
-    """The output of a command that has to succeed."""
+    """Return the output of a command that has to succeed."""
     done = run(command, *words, stdin=stdin)
     assert done.returncode == 0, f"galera-swarm {command}: {done.returncode}\n{done.stdout}\n{done.stderr}"
     return done.stdout.strip()
@@ -60,13 +60,16 @@ def take_down(*, sandbox_is_shared: bool) -> None:
 
 @pytest.fixture(scope="module")
 def sandbox_is_shared() -> bool:
-    """Whether the sandbox was up before. Others may be using it then, and the story must not stop it."""
+    """Return whether the sandbox was up before.
+
+    Others may be using it then, and the story must not stop it.
+    """
     return answers()
 
 
 @pytest.fixture(scope="module")
 def configured(sandbox_is_shared: bool) -> Iterator[None]:
-    """The dev stack with load balancers and backups. Its file is in the checkout, where a user's is."""
+    """Yield the dev stack with load balancers and backups. Its file is in the checkout, where a user's is."""
     if FILE.exists():
         take_down(sandbox_is_shared=sandbox_is_shared)  # what a killed run left
     shutil.copy(ROOT / "Pulumi.dev.yaml", FILE)
@@ -85,7 +88,7 @@ def configured(sandbox_is_shared: bool) -> Iterator[None]:
 
 @pytest.fixture(scope="module")
 def outputs(configured: None) -> dict[str, Any]:
-    """The outputs after the first `up`. If that fails, the other tests fail at once."""
+    """Return the outputs after the first `up`. If that fails, the other tests fail at once."""
     output = galera_swarm("up")
     assert "3 of 3 members Synced" in output
     assert PASSWORD not in output

@@ -93,7 +93,7 @@ def team(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Ite
 
 @pytest.fixture(scope="module")
 def backend(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, str]]:
-    """The variables for a state in S3."""
+    """Yield the variables for a state in S3."""
     place: Any = SimpleNamespace(
         scratch=tmp_path_factory.mktemp("s3"), prefix=NAME, image=Database().effective_image
     )

@@ -58,7 +58,10 @@ class Reader:
         return self.home / "wiki"
 
     def shell(self, script: str, *, status: int | None = 0) -> str:
-        """The standard output, and the errors too unless `status` is 0. Variables and directory persist."""
+        """Return the standard output, and the errors too unless `status` is 0.
+
+        Variables and directory persist.
+        """
         state = self.home / "shell"
         state.touch()
         frame = f". {state}; cd \"$PWD\"; trap 'export -p >{state}' EXIT; set -aeo pipefail\n"

@@ -14,7 +14,7 @@ _PORT_CLOSED = 2003
 
 
 def seen_as(endpoint: Endpoint, password: str) -> str:
-    """The client address that the member sees."""
+    """Return the client address that the member sees."""
     return str(ask(endpoint, password, "SELECT SUBSTRING_INDEX(USER(), '@', -1)")[0][0])
 
 

@@ -75,7 +75,7 @@ class Wan:
                 self._set_rules(host)
 
     def round_trip_ms(self, source: Host, target: Host, port: int) -> float:
-        """The median time of a TCP handshake."""
+        """Return the median time of a TCP handshake."""
         return float(self._run(source, sys.executable, "-ISc", _ROUND_TRIP, target.address, str(port)))
 
     def close(self) -> None:

@@ -65,7 +65,7 @@ class Wiki:
             return response.read()
 
     def change(self, action: str, seconds: float = 120, **fields: str) -> Any:
-        """A request that needs a login."""
+        """Return a request that needs a login."""
         if not self._token:
             self._cookies.clear()
             token = self.call("query", seconds, meta="tokens", type="login")["tokens"]["logintoken"]
@@ -74,7 +74,7 @@ class Wiki:
         return self.call(action, seconds, **fields, **{"assert": "user"}, token=self._token)
 
     def history(self, title: str) -> dict[int, str]:
-        """The text of each revision of a page, by its ID; empty if there is no such page.
+        """Return the text of each revision of a page, by its ID; empty if there is no such page.
 
         A failed request is repeated, since a container may just be starting.
         """

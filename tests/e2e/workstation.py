@@ -70,7 +70,7 @@ class Workstation:
         ]
 
     def run(self, command: str, *words: str, status: int = 0, stdin: str = "") -> str:
-        """The output of a command that has to end with this status; after a failure, also its errors."""
+        """Return the output of a command that must end with this status; after a failure, also its errors."""
         begun = time.monotonic()
         done = subprocess.run(
             self.line(command, *words),

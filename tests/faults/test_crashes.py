@@ -175,8 +175,10 @@ def _same_history(cluster: Cluster) -> None:
 def _watchers(
     cluster: Cluster, members: Sequence[Member], sign: str
 ) -> Iterator[list["subprocess.Popen[str]"]]:
-    """A watcher on each server, in the background. They all end with the context, so that the next transfer,
-    which begins at once, is left alone."""
+    """Yield a watcher on each server, in the background.
+
+    They all end with the context, so that the next transfer, which begins at once, is left alone.
+    """
     started = [
         subprocess.Popen(
             ["docker", "exec", member.container, "sh", "-c", _watcher(sign)],

@@ -55,7 +55,7 @@ def test_twenty_rounds_of_all_members_killed(
 
 
 def flap_the_leader(cluster: Cluster, cuts: tuple[int, ...]) -> tuple[list[str], float]:
-    """The members on other servers that were restarted, and the longest write pause on those servers.
+    """Return the members on other servers that were restarted, and the longest write pause on those servers.
 
     The leader is the worst server to lose: it is the one that finds nodes down.
     """

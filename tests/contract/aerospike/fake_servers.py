@@ -76,7 +76,7 @@ class FakeServers:
         monkeypatch.setattr(joined_node, "task_view", self._task_view)
 
     def inputs(self, *names: str) -> list[dict[str, Any]]:
-        """The nodes in the form of resource inputs."""
+        """Return the nodes in the form of resource inputs."""
         return [
             {"node": name, "ssh": {"host": self._nodes[name].address, "port": 22.0, "privateKey": self.key}}
             for name in names or self._nodes

@@ -96,13 +96,13 @@ class Node:
             self.process = None
 
     def ask(self, command: str) -> str:
-        """The value of one command. Raises OSError or InfoError."""
+        """Return the value of one command. Raises OSError or InfoError."""
 
         with socket.create_connection((self.address, 3000), timeout=20) as stream:
             return checked(command, ask(stream, command)[command])
 
     def facts(self) -> dict[str, str]:
-        """The statistics; none while the node does not answer."""
+        """Return the statistics; none while the node does not answer."""
         try:
             return pairs(self.ask("statistics"))
         except (OSError, InfoError):
@@ -148,7 +148,7 @@ def cluster(
 
 
 def is_one(nodes: Sequence[Node], *, settled: bool = True) -> bool:
-    """Whether exactly these nodes are one cluster, with nothing left to move."""
+    """Return whether exactly these nodes are one cluster, with nothing left to move."""
     seen = [node.facts() for node in nodes]
     return (
         len({facts.get("cluster_key", "") for facts in seen}) == 1

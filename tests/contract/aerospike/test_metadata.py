@@ -20,7 +20,7 @@ def define(node: Node) -> None:
 
 
 def known(node: Node) -> dict[str, str]:
-    """All that a node knows; nothing while it does not answer."""
+    """Return all that a node knows; nothing while it does not answer."""
     try:
         return {module: node.ask(f"smd-show:module={module}") for module in MODULES}
     except OSError:

@@ -24,7 +24,7 @@ P = TypeVar("P", bound=ResourceProvider)
 
 
 def configured(make: Callable[[], P], **cloud: Any) -> P:
-    """A provider that has read the stack config's `cloud` object, as JSON text."""
+    """Return a provider that has read the stack config's `cloud` object, as JSON text."""
     provider = make()
     given = {"username": USERNAME, "apiKey": API_KEY, "timeoutSeconds": 5, "orderDoubtSeconds": 20, **cloud}
     config = Config({"galera-swarm:cloud": json.dumps(given)}, "a-project-of-any-name")
@@ -50,7 +50,7 @@ class QuickGuests(VirtualGuestProvider):
 
 
 def guests(**cloud: Any) -> VirtualGuestProvider:
-    """The provider of guests."""
+    """Return the provider of guests."""
     return configured(QuickGuests, **cloud)
 
 
@@ -86,12 +86,12 @@ def while_waiting(monkeypatch: pytest.MonkeyPatch, action: Callable[[], object],
 
 
 def keys(**cloud: Any) -> SshKeyProvider:
-    """The provider of SSH keys."""
+    """Return the provider of SSH keys."""
     return configured(SshKeyProvider, **cloud)
 
 
 def guest_props(cloud: RunningCloud, **more: Any) -> dict[str, Any]:
-    """A guest's inputs as Pulumi delivers them: numbers are floats."""
+    """Return a guest's inputs as Pulumi delivers them: numbers are floats."""
     return {
         "endpoint": cloud.url,
         "hostname": "db-1",

@@ -103,7 +103,7 @@ def test_fewer_and_other_servers(cloud: RunningCloud) -> None:
 
 
 def topology(*numbers: int, last: str = "B1_2X4X25") -> dict[str, Any]:
-    """The guard's view of these servers, the last one perhaps of another flavor."""
+    """Return the guard's view of these servers, the last one perhaps of another flavor."""
     names = [f"db-{number}" for number in numbers]
     flavors = dict.fromkeys(names, "B1_2X4X25") | {names[-1]: last}
     servers = [
@@ -127,7 +127,7 @@ def refused(
     preview: bool = False,
     **order: Any,
 ) -> str:
-    """The guard's refusal of a change under a maximum; empty if it passes."""
+    """Return the guard's refusal of a change under a maximum; empty if it passes."""
     hosts = [server["name"] for server in after["servers"]]
     news = {
         **after,

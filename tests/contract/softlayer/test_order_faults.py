@@ -109,7 +109,7 @@ def test_a_guest_that_stays_hidden_stops_this_run_and_is_adopted_by_a_later_one(
 
 
 def start_create(cloud: RunningCloud, props: dict[str, Any]) -> subprocess.Popen[bytes]:
-    """A create in a process of its own, to be killed."""
+    """Return a create in a process of its own, to be killed."""
     program = (
         "import json,sys; from tests.contract.softlayer.harness import guests; "
         "guests().create(json.loads(sys.argv[1]))"

@@ -17,12 +17,12 @@ from tests.contract.softlayer.harness import configured, guest_props, guests
 
 
 def props(cloud: RunningCloud, **more: Any) -> dict[str, Any]:
-    """A group's inputs as Pulumi delivers them."""
+    """Return a group's inputs as Pulumi delivers them."""
     return {"endpoint": cloud.url, "group_name": "stack-tor01-1", "datacenter": "tor01", **more}
 
 
 def shown(client: SoftLayer.API.BaseClient) -> list[dict[str, Any]]:
-    """The account's groups."""
+    """Return the account's groups."""
     found: list[dict[str, Any]] = SoftLayer.PlacementManager(client).list()
     return found
 

@@ -13,7 +13,7 @@ from tests.contract.softlayer.harness import assert_one_order_one_guest, guest_p
 
 
 def fired(cloud: RunningCloud) -> int:
-    """How often the cloud refused."""
+    """Return how often the cloud refused."""
     return sum(int(script["fired"]) for script in cloud.control("GET", "faults"))
 
 

@@ -68,7 +68,7 @@ def test_no_other_plan_asks_the_cloud(cloud: RunningCloud, change: dict[str, Any
 
 
 def topology(identities: str) -> dict[str, Any]:
-    """One server for each letter, which is its identity: changing the letter replaces the server."""
+    """Return one server for each letter, which is its identity: changing the letter replaces the server."""
     names = [f"db-{number}" for number in range(1, len(identities) + 1)]
     servers = [
         {"name": name, "datacenter": "tor01", "identity": identity}
@@ -80,7 +80,7 @@ def topology(identities: str) -> dict[str, Any]:
 def judged(
     cloud: RunningCloud, before: str, after: str, *, settled: str | None = None, **order: Any
 ) -> list[str]:
-    """The guard's refusals of a change, given each server's order and optionally a settled topology."""
+    """Return the guard's refusals of a change, given each server's order and perhaps a settled topology."""
     orders = [guest_props(cloud, hostname=f"db-{number}", **order) for number in range(1, len(after) + 1)]
     record = {"topology": topology(settled), "attempt": "earlier"} if settled else None
     olds = {**topology(before), "attempt": "last"}

@@ -11,7 +11,7 @@ SERVERS = 6
 
 
 def request_counts(cloud: RunningCloud) -> Counter[str]:
-    """The requests since the last time, by method."""
+    """Return the requests since the last time, by method."""
     counts = Counter(
         {name.split("::")[1]: count for name, count in cloud.control("GET", "calls")["counts"].items()}
     )

@@ -18,12 +18,12 @@ EGRESS = {"direction": "egress"}
 
 
 def ingress(port: float) -> dict[str, Any]:
-    """A rule that opens a port to everybody."""
+    """Return a rule that opens a port to everybody."""
     return {"direction": "ingress", "protocol": "tcp", "portRangeMin": port, "portRangeMax": port}
 
 
 def props(cloud: RunningCloud, *rules: dict[str, Any]) -> dict[str, Any]:
-    """A group's inputs after `check`."""
+    """Return a group's inputs after `check`."""
     given = {
         "endpoint": cloud.url,
         "group_name": "stack",
@@ -36,7 +36,7 @@ def props(cloud: RunningCloud, *rules: dict[str, Any]) -> dict[str, Any]:
 
 
 def open_ports(client: SoftLayer.API.BaseClient, group: str) -> set[int]:
-    """The ports that the cloud says are open."""
+    """Return the ports that the cloud says are open."""
     rules = SoftLayer.NetworkManager(client).list_securitygroup_rules(int(group))
     return {rule["portRangeMin"] for rule in rules if rule.get("portRangeMin") is not None}
 

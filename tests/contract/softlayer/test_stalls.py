@@ -35,6 +35,6 @@ def test_preflight_tries_twice_and_then_gives_up(
 
 
 def fired(cloud: RunningCloud) -> int:
-    """How often the only fault script fired."""
+    """Return how often the only fault script fired."""
     scripts: list[dict[str, Any]] = cloud.control("GET", "faults")
     return int(scripts[0]["fired"])

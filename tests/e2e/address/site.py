@@ -28,17 +28,17 @@ class Site:
     cluster: Cluster
 
     def command(self, *words: str) -> list[str]:
-        """A `galera-swarm` command line."""
+        """Return a `galera-swarm` command line."""
         return [str(ROOT / "tools" / "cli"), *words, "--stack", self.stack.name]
 
     def run(self, *words: str, status: int = 0) -> str:
-        """What a command prints; with its errors unless it is to succeed."""
+        """Return what a command prints; with its errors unless it is to succeed."""
         done = subprocess.run(self.command(*words), capture_output=True, text=True, timeout=1500, check=False)
         assert done.returncode == status, f"{done.stdout}\n{done.stderr}"
         return done.stdout + (done.stderr if status else "")
 
     def holders(self) -> list[Member]:
-        """The members whose servers have the address."""
+        """Return the members whose servers have the address."""
         return [
             member
             for member in self.cluster.members
@@ -46,7 +46,7 @@ class Site:
         ]
 
     def writer(self) -> Member:
-        """The member behind the writer port."""
+        """Return the member behind the writer port."""
         name = behind(WRITER, self.cluster.password)
         return next(member for member in self.cluster.members if member.name == name)
 

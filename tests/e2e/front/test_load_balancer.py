@@ -28,7 +28,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
 @pytest.fixture(scope="module")
 def outputs(stack: Stack) -> dict[str, Any]:
-    """The stack's outputs after its `up` with the load balancer."""
+    """Return the stack's outputs after its `up` with the load balancer."""
     bring_images(LoadBalancer().image)
     stack.set("loadBalancer.enabled", True)
     stack.up()

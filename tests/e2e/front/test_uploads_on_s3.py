@@ -67,7 +67,7 @@ def image() -> None:
 
 @pytest.fixture
 def plugin(tmp_path: Path) -> Path:
-    """A fake of the plugin, as an image would have it."""
+    """Return a fake of the plugin, as an image would have it."""
     place = tmp_path / "s3-uploads"
     (place / "vendor").mkdir(parents=True)
     (place / "vendor" / "autoload.php").write_text("<?php\n")
@@ -76,7 +76,7 @@ def plugin(tmp_path: Path) -> Path:
 
 
 def run(tmp_path: Path, *command: str, plugin: Path | None, at: str) -> subprocess.CompletedProcess[str]:
-    """A command in the image, with the files that the program mounts; `at` is where the plugin lies."""
+    """Run a command in the image, with the files that the program mounts; `at` is where the plugin lies."""
     (tmp_path / "site.json").write_text(json.dumps(SITE))
     (tmp_path / "wp-settings.php").write_text(FAKE_WORDPRESS)
     (tmp_path / "secret").write_text("hush-hush\n")
@@ -101,7 +101,7 @@ def run(tmp_path: Path, *command: str, plugin: Path | None, at: str) -> subproce
 
 
 def loaded(tmp_path: Path, plugin: Path | None) -> dict[str, Any]:
-    """What WordPress would see after wp-config.php and our plugin."""
+    """Return what WordPress would see after wp-config.php and our plugin."""
     code = "define('ABSPATH', '/fake/'); require '/var/www/html/wp-config.php';"
     done = run(tmp_path, "php", "-r", code, plugin=plugin, at="/var/www/html/wp-content/plugins/s3-uploads")
     assert done.returncode == 0, done.stdout + done.stderr

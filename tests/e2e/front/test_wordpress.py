@@ -27,7 +27,7 @@ POST = {"title": "Written through the first server", "content": "Seen through ev
 
 @pytest.fixture(scope="module")
 def outputs(stack: Stack) -> dict[str, Any]:
-    """The stack's outputs after the `up` that adds the site."""
+    """Return the stack's outputs after the `up` that adds the site."""
     bring_images(LoadBalancer().image, WordPress().image)
     stack.set("loadBalancer.enabled", True)
     stack.set(
@@ -46,13 +46,13 @@ def outputs(stack: Stack) -> dict[str, Any]:
 
 @pytest.fixture(scope="module")
 def window(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Browser]:
-    """One browser for the whole module."""
+    """Yield one browser for the whole module."""
     with browser(tmp_path_factory.mktemp("profile")) as page:
         yield page
 
 
 def pages(outputs: dict[str, Any]) -> list[str]:
-    """The site's address on each server."""
+    """Return the site's address on each server."""
     return [
         f"http://{endpoint['host']}:{int(endpoint['port'])}" for endpoint in outputs["wordpress"]["endpoints"]
     ]
@@ -66,7 +66,7 @@ def log_in(window: Browser, page: str, outputs: dict[str, Any]) -> None:
 
 
 def logs_in(window: Browser, page: str, outputs: dict[str, Any]) -> bool:
-    """Whether a login succeeds now, retrying as a visitor would if a page does not load."""
+    """Return whether a login succeeds now, retrying as a visitor would if a page does not load."""
     try:
         log_in(window, page, outputs)
     except WebDriverException as exc:
@@ -181,7 +181,7 @@ def test_with_one_server_down_the_site_is_read_and_written(window: Browser, outp
 
 
 def shows_both(window: Browser, page: str) -> bool:
-    """Whether the posts from before and from meanwhile are there."""
+    """Return whether the posts from before and from meanwhile are there."""
     window.open(page)
     return "Written with one server down" in window.text and POST["title"] in window.text
 
@@ -245,7 +245,7 @@ def test_the_uploads_are_restored_after_their_server_is_lost(stack: Stack, outpu
 
 
 def uploads_backup(stack: Stack) -> str:
-    """The state that `status` shows for the backup of the uploads."""
+    """Return the state that `status` shows for the backup of the uploads."""
     status = json.loads(stack.make("status", "JSON=1").stdout)
     state = str(status["backup"].get("uploads", {}).get("state"))
     assert state != "failed" or "backup" in status["problems"]
@@ -253,7 +253,7 @@ def uploads_backup(stack: Stack) -> str:
 
 
 def content_at(address: str) -> bytes:
-    """The body of the answer, whatever its status."""
+    """Return the body of the answer, whatever its status."""
     try:
         with urllib.request.urlopen(address, timeout=60) as answer:
             return bytes(answer.read())
@@ -286,7 +286,7 @@ def test_switching_the_site_off_keeps_the_posts_and_the_uploads(
 
 
 def answers(page: str) -> bool:
-    """Whether the site answers, now."""
+    """Return whether the site answers, now."""
     try:
         with urllib.request.urlopen(f"{page}/wp-login.php", timeout=5) as answer:
             return bool(answer.status == 200)
@@ -295,7 +295,7 @@ def answers(page: str) -> bool:
 
 
 def takes_forms(page: str) -> bool:
-    """Whether the site answers a wrong password, now.
+    """Return whether the site answers a wrong password, now.
 
     Forms go to the replica that keeps the uploads, and wait for it until the load balancer has seen it gone.
     """

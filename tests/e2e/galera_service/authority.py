@@ -15,7 +15,7 @@ class Authority:
         self.certificate = self.lasting(days)
 
     def lasting(self, days: int) -> str:
-        """The CA's certificate with the same key, valid for that many days from now."""
+        """Return the CA's certificate with the same key, valid for that many days from now."""
         begins, ends = self.now - timedelta(days=1000), self.now + timedelta(days=days)
         return x509.self_signed(self.key, "test", begins=begins, ends=ends)
 

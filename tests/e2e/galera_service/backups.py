@@ -106,7 +106,7 @@ class Agents:
             eventually(f"backup-{n} answers", functools.partial(self.answers, n), 60)
 
     def beside(self, n: int, more: Sequence[str]) -> list[str]:
-        """The arguments of `docker run` that agent and prover share."""
+        """Return the arguments of `docker run` that agent and prover share."""
         of = self.members
         return [
             *("--detach", "--network", of.prefix, "--memory=512m"),
@@ -149,7 +149,7 @@ class Agents:
         return docker("exec", self.name(n), "/opt/galera-swarm-backup/do", *words, check=check, timeout=300)
 
     def run(self, n: int, job: str, *words: str) -> tuple[str, str]:
-        """The exit status and output of a job."""
+        """Return the exit status and output of a job."""
         self.do(n, "start", job, *words)
         output = ""
 
@@ -165,7 +165,7 @@ class Agents:
         return status, text
 
     def succeeds(self, n: int, *job: str) -> str:
-        """The output of a job that has to succeed."""
+        """Return the output of a job that has to succeed."""
         status, output = self.run(n, *job)
         assert status == "0", output
         return output
@@ -176,7 +176,7 @@ class Agents:
         docker("exec", self.name(n), "timeout", "100", "sh", "-c", begun)
 
     def noted(self) -> dict[str, int]:
-        """When each row of the notebook was written."""
+        """Return when each row of the notebook was written."""
         notes = (line.split("\t") for line in self.do(1, "ask", "notebook").splitlines())
         return {words[0]: int(words[2]) for words in notes}
 
@@ -195,7 +195,7 @@ class Agents:
         self.until("a backup of the restored data", have, 120)
 
     def archived(self, n: int = 1) -> str:
-        """The last transaction that a member has now, once it can be restored."""
+        """Return the last transaction that a member has now, once it can be restored."""
         gtid = last_gtid(self.members, n)
 
         def is_archived() -> bool:
@@ -211,7 +211,7 @@ class Agents:
     def fetched(
         self, target: str, backup: str = "-"
     ) -> Iterator["pymysql.Connection[pymysql.cursors.Cursor]"]:
-        """A server on the data that a restore prepares beside the first member, which keeps running."""
+        """Yield a server on the data that a restore prepares beside the first member, which keeps running."""
         of = self.members
         status, output = self.run(1, "fetch", of.uuid(1), backup, target)
         assert status == "0", output
@@ -229,7 +229,7 @@ class Agents:
             self.do(1, "ask", "settle")
 
     def reach(self) -> datetime:
-        """The latest time that can be restored."""
+        """Return the latest time that can be restored."""
         return self.backups(1)[0].until
 
     def backups(self, n: int) -> list[Stored]:
@@ -237,7 +237,7 @@ class Agents:
         return stored(self.do(n, "ask", question), self.do(n, "ask", "notebook"))
 
     def operated(self, *numbers: int) -> list[Agent]:
-        """The agents as the program's commands see them, with this machine in place of their servers."""
+        """Return the agents as commands see them, with this machine in place of their servers."""
         here = Here(self.members)
         return [
             Agent(
@@ -251,7 +251,7 @@ class Agents:
         ]
 
     def named(self, *numbers: int) -> list[Agent]:
-        """The same under their members' own names, for commands that stop no member."""
+        """Return the same under their members' own names, for commands that stop no member."""
         return [
             replace(agent, member=f"galera-{n}")
             for n, agent in zip(numbers, self.operated(*numbers), strict=True)
@@ -267,7 +267,7 @@ class Agents:
 
 @contextmanager
 def backed_up_pair(scratch: Path, request: pytest.FixtureRequest, options: str = "") -> Iterator[Agents]:
-    """Two members of the default image, after their first backup and restore test."""
+    """Yield two members of the default image, after their first backup and restore test."""
     build_image(image := Database().effective_image)
     members = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE])
     environment = Database.model_validate({"myCnf": options}).environment()
@@ -310,7 +310,7 @@ def survives_a_crash(agents: Agents) -> None:
 
 
 def last_gtid(members: Members, n: int = 1) -> str:
-    """The member's last GTID in the cluster's domain."""
+    """Return the member's last GTID in the cluster's domain."""
     ((gtids,),) = members.sql(n, "SELECT @@gtid_binlog_pos")
     return next(gtid for gtid in str(gtids).split(",") if gtid.startswith("1-"))
 

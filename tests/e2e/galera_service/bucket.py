@@ -96,7 +96,7 @@ def _answers(url: str) -> bool:
 
 
 def _program(place: Path, image: str) -> list[str]:
-    """The official image, or without a registry, conda-forge's build of its one binary."""
+    """Return the official image, or without a registry, conda-forge's build of its one binary."""
     if sandbox("images", IMAGE).returncode == 0:
         return ["--entrypoint=weed", IMAGE]
     conda = shutil.which("micromamba")

@@ -43,7 +43,9 @@ def members(database_image: None, tmp_path: Path, request: pytest.FixtureRequest
 def lasting(
     database_image: None, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Members]:
-    """The same, for all tests of a module that leave every member as they found it: part of one cluster."""
+    """Yield the same, for all tests of a module that leave every member as they found it: part of one
+    cluster.
+    """
     yield from closed_at_the_end(Members(scratch=tmp_path_factory.mktemp("lasting")), request)
 
 

@@ -43,7 +43,7 @@ class FakeServer(Session):
 
 
 def fake_stack(members: Members, patch: pytest.MonkeyPatch, *operations: ModuleType) -> Outputs:
-    """The outputs with which these modules find the members."""
+    """Return the outputs with which these modules find the members."""
     found = [
         Member(name=f"galera-{n}", service=members.name(n), server=f"db-{n}", target=cast("Target", n))
         for n in sorted(members.started)

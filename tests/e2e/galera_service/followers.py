@@ -91,7 +91,7 @@ class Followers:
         return holders_report(found)
 
     def awaited(self, state: str, *, saying: str = "", not_on: int = 0) -> AgentReport:
-        """The holder's report, once it is in that state."""
+        """Return the holder's report, once it is in that state."""
         deadline = time.monotonic() + 180
         while True:
             report = self.report()

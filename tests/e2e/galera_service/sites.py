@@ -102,7 +102,7 @@ class Site:
         )
 
     def install(self, service: str) -> list[str]:
-        """What the installer did."""
+        """Return what the installer did."""
         self.await_apache(service)
         command = [
             "docker",
@@ -130,7 +130,7 @@ class Site:
             return visitor.get(self.url + path, timeout=60)
 
     def fault(self) -> str:
-        """What `up` and `status` would report."""
+        """Return what `up` and `status` would report."""
         fake_session: Any = SimpleNamespace(
             name="db-1", open_channel=lambda _, port: socket.create_connection((self.address, port))
         )

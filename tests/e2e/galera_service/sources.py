@@ -60,7 +60,7 @@ class Source:
 
     @property
     def login(self) -> Login:
-        """An account with the documented privileges and no others."""
+        """Return an account with the documented privileges and no others."""
         return Login(hosts=[self.address], user="migrate", password=PASSWORD)
 
     @property
@@ -93,7 +93,7 @@ class Source:
         self.start()
 
     def log(self) -> str:
-        """The server's error log since its last start."""
+        """Return the server's error log since its last start."""
         return docker("exec", self.name, "cat", "/tmp/server.log")
 
     def _has_exited(self) -> bool:
@@ -110,7 +110,7 @@ class Source:
 
 @contextmanager
 def source_server(kind: str, network: str, *options: str, zone: str = "UTC") -> Iterator[Source]:
-    """A new server with a row binary log and server_id 1. options: such as `--server-id=7`; they win."""
+    """Yield a new server with a row binlog and server_id 1. options: such as `--server-id=7`; they win."""
     assert kind in KINDS, kind
     is_mysql = kind == "mysql:8"
     image, name = _mysql_image() if is_mysql else _at_hand(kind), f"source-{secrets.token_hex(4)}"

@@ -15,7 +15,7 @@ _ALL_CHILDREN = 0x40000000
 
 
 def health(address: str) -> int:
-    """The status that the reader pool's check gets; 0 if there is none in time."""
+    """Return the status that the reader pool's check gets; 0 if there is none in time."""
     with contextlib.closing(http.client.HTTPConnection(address, 9200, timeout=3)) as check:
         try:
             check.request("GET", "/")

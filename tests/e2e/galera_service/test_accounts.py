@@ -24,7 +24,7 @@ DRIVERS = ("mariadb", "mariadb-tls", "pymysql", "php-mysqli", "php-pdo", "jdbc",
 
 @pytest.fixture(scope="module", params=["mariadb:10.11", "mariadb:11.8"])
 def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
-    """Two members with a certificate that no client here knows the CA of."""
+    """Yield two members with a certificate that no client here knows the CA of."""
     build_image(request.param)
     authority = Authority(tmp_path_factory.mktemp("tls"))
     authority.lay("clients.pem", names=("galera",))

@@ -47,7 +47,7 @@ class Laid:
             eventually(f"galera-{n} has them", functools.partial(self._is_taken_up, n))
 
     def _is_taken_up(self, n: int) -> bool:
-        """Whether the member's copies are as new as the originals, and no reload is pending."""
+        """Return whether the member's copies are as new as the originals, and no reload is pending."""
         script = "cd /etc/galera-swarm/tls && for one in *; do [[ ! $one -nt $copies/$one ]] || exit 1; done"
         found = self.members.inside(n, f"copies=/dev/shm/galera-swarm/tls; {script}; echo same", check=False)
         return found == "same"

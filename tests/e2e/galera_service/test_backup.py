@@ -105,7 +105,7 @@ def test_a_table_dropped_under_its_clients_comes_back_as_it_was_a_second_before(
 
 
 def rows(ledger: Ledger, since: int = 0) -> set[str]:
-    """The rows acknowledged so far, without the first `since`."""
+    """Return the rows acknowledged so far, without the first `since`."""
     return {row for _, row in ledger.acknowledged[since:]}
 
 

@@ -100,7 +100,7 @@ def test_random_statements_are_restored_to_random_transactions(pair: Members, ag
 
 @contextmanager
 def outside(members: Members) -> Iterator[str]:
-    """The name of a server with GTID domain 7 and an empty database `far`."""
+    """Yield the name of a server with GTID domain 7 and an empty database `far`."""
     name, options = members.name(8), "--no-defaults --user=mysql --datadir=/var/lib/mysql"
     script = (
         f"mariadb-install-db {options} --skip-test-db && mkdir /var/lib/mysql/far && chown mysql:"

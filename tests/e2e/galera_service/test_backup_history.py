@@ -30,7 +30,7 @@ def orders(members: Members, n: int) -> set[str]:
 
 
 def line(agents: Agents) -> str:
-    """The current GTID timeline."""
+    """Return the current GTID timeline."""
     notes = (line.split("\t") for line in agents.do(1, "ask", "notebook").splitlines())
     return next(words[3] for words in notes if words[0] == "line")
 
@@ -56,7 +56,7 @@ def sharing(tmp_path: Path) -> Iterator[list[Agents]]:
 
 
 def snapshots(agents: Agents) -> dict[str, str]:
-    """The tags of the snapshots in the cluster's timeline, by their ID."""
+    """Return the tags of the snapshots in the cluster's timeline, by their ID."""
     restic = "/opt/restic/restic -r /store -p /run/secrets/backup_password --no-lock snapshots --json"
     listed, own = json.loads(docker("exec", agents.name(1), *restic.split())), f"line={line(agents)}."
     return {snapshot["id"]: tags for snapshot in listed if own in (tags := " ".join(snapshot["tags"]))}

@@ -70,7 +70,7 @@ class Site:
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    """A site that is added to a database which already has backups."""
+    """Yield a site that is added to a database which already has backups."""
     scratch = tmp_path_factory.mktemp("uploads")
     build_image(image := Database().effective_image)
     members = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE])

@@ -31,7 +31,7 @@ timeout 20 cat <&4 | tr -cd ' -~'
 def balancers(
     tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Balancers]:
-    """Two members, and two load balancers that begin without the setting."""
+    """Yield two members, and two load balancers that begin without the setting."""
     build_image("mariadb:11.8")
     scratch = tmp_path_factory.mktemp("client-address")
     for members in closed_at_the_end(

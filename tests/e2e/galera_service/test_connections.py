@@ -66,7 +66,7 @@ def exhausted(members: Members, n: int, user: str = "root") -> Iterator[None]:
     scope="module", params=["mariadb:11.8", pytest.param("mariadb:10.11", marks=pytest.mark.long)]
 )
 def member(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
-    """One member with a binary log, which refuses clients without TLS."""
+    """Yield one member with a binary log, which refuses clients without TLS."""
     build_image(request.param)
     made = Members(tmp_path_factory.mktemp("full"), image=request.param, entrypoint="/opt/beside")
     (made.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))

@@ -47,7 +47,7 @@ class Sites:
         return replace(self.balancers.endpoints[balancer - 1], port=6447)
 
     def readers(self, balancer: int) -> set[str]:
-        """The members that answer twelve connections in a row; none if one of them fails."""
+        """Return the members that answer twelve connections in a row; none if one of them fails."""
         try:
             return {behind(self.reader(balancer), self.members.password) for _ in range(12)}
         except pymysql.Error:

@@ -56,7 +56,7 @@ class Donors:
 
 @pytest.fixture
 def slow(lasting: Members) -> Members:
-    """Two members with slow state transfers, and an empty third that will join them."""
+    """Return two members with slow state transfers, and an empty third that will join them."""
     if 3 in lasting.started:
         lasting.wipe(3)
     lasting.bootstrap(1, 2)
@@ -74,7 +74,7 @@ def in_the_middle(members: Members, donors: Donors) -> None:
 
 
 def free_again(members: Members, donors: Donors) -> float:
-    """Seconds from the view without the joiner to two Synced members."""
+    """Return seconds from the view without the joiner to two Synced members."""
     eventually(
         "the joiner has left the view",
         lambda: {members.status(n).get("wsrep_cluster_size") for n in donors.numbers} == {"2"},

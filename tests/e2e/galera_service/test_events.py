@@ -48,7 +48,7 @@ def members(
 
 
 def runs(members: Members, n: int, event: str) -> list[tuple[str, float]]:
-    """Who ran an event and when, in seconds since it was first due."""
+    """Return who ran an event and when, in seconds since it was first due."""
     starts = members.sql(n, f"SELECT starts FROM information_schema.EVENTS WHERE event_name = '{event}'")
     rows = members.sql(n, f"SELECT member, at FROM jobs.run WHERE event = '{event}' ORDER BY at")
     first = starts[0][0]
@@ -57,7 +57,9 @@ def runs(members: Members, n: int, event: str) -> list[tuple[str, float]]:
 
 
 def runners(members: Members, n: int) -> list[str]:
-    """Who ran the event of the dump, in order: once for each due time since the first, and never before."""
+    """Return who ran the event of the dump, in order: once for each due time since the first, and never
+    before.
+    """
     found = runs(members, n, "dumped")
     first = found[0][1] // EVERY * EVERY
     early = [at for number, (_, at) in enumerate(found) if at < first + number * EVERY - 0.01]

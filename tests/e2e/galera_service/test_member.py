@@ -85,7 +85,7 @@ def promote(members: Members, n: int) -> str:
 
 @pytest.fixture
 def torn(members: Members) -> Members:
-    """A split brain: one of three members was promoted while the others were Primary and unreachable.
+    """Return a split brain: one of three members was promoted while the others were Primary and unreachable.
 
     The two components have stopped looking for each other. Before that, Galera itself would abort one of
     them, and not always the one that was left behind.

@@ -29,7 +29,7 @@ SAME = (
 
 @pytest.fixture(scope="module")
 def image() -> str:
-    """The image, if this machine has it or a registry gives it."""
+    """Return the image, if this machine has it or a registry gives it."""
     name = os.environ.get("GALERA_SWARM_PERCONA_IMAGE", FLAVORS["percona-xtradb-cluster"].image)
     for words in (["image", "inspect", name], ["pull", "--quiet", name]):
         try:

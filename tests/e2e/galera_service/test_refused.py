@@ -30,7 +30,7 @@ EVERYTHING = ("ALL", "GRANT OPTION")
     scope="module", params=["mariadb:11.8", pytest.param("mariadb:10.11", marks=pytest.mark.long)]
 )
 def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
-    """The member that the client uses, and another."""
+    """Yield the member that the client uses, and another."""
     build_image(request.param)
     made = Members(tmp_path_factory.mktemp("refused"), image=request.param, settings=["GALERA_GCACHE_MB=32"])
     for members in closed_at_the_end(made, request):

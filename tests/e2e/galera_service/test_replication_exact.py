@@ -72,7 +72,7 @@ def take_way_out(target: Followers, message: str) -> None:
 
 
 def stopped(target: Followers, cause: str) -> str:
-    """The message, once the stop is stored."""
+    """Return the message, once the stop is stored."""
     stored = "SELECT value FROM mysql.galera_swarm_replication WHERE name = 'stopped'"
     eventually("it has stopped permanently", lambda: target.members.sql(1, stored) != (("null",),))
     return target.awaited("error", saying=cause).problems[0]

@@ -32,7 +32,7 @@ SUMS = "SELECT COUNT(*), SUM(amount), SUM(CRC32(CONCAT_WS(',', id, customer, amo
 
 
 def in_manual(start: str) -> str:
-    """The block of code that begins so."""
+    """Return the block of code that begins so."""
     return next(code for code in re.findall(r"(?ms)^```\w+\n(.*?)^```", MANUAL) if code.startswith(start))
 
 

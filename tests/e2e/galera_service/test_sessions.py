@@ -39,7 +39,7 @@ def balancers(lasting: Members) -> Iterator[Balancers]:
 
 
 def holder(endpoint: Endpoint, row: int) -> Any:
-    """A session in a transaction, with a row lock and the named lock of the same number."""
+    """Return a session in a transaction, with a row lock and the named lock of the same number."""
     session = connect(endpoint, "word", "app", user="shop", seconds=200)
     for statement in (f"DO GET_LOCK('{row}', 0)", "BEGIN", f"UPDATE stock SET n = n + 1 WHERE id = {row}"):
         session.query(statement)

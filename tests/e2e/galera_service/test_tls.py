@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 @pytest.fixture
 def laid(members: Members, tmp_path: Path) -> Path:
-    """Where the members look for their certificates."""
+    """Return where the members look for their certificates."""
     directory = tmp_path / "tls"
     directory.mkdir()
     members.mounts = [f"{directory}:/etc/galera-swarm/tls:ro"]
@@ -30,7 +30,7 @@ def laid(members: Members, tmp_path: Path) -> Path:
 
 
 def until(members: Members, n: int, authority: str) -> str:
-    """The expiry of the certificate that a client sees if it trusts only this CA. Raises OSError."""
+    """Return the expiry of the certificate that a client sees if it trusts only this CA. Raises OSError."""
     with pymysql.connect(
         host=members.address(n),
         user="root",
@@ -106,7 +106,7 @@ def test_clients_without_tls_are_refused_for_as_long_as_that_is_wanted(
     ours = Authority(laid)
 
     def refused() -> bool:
-        """Whether the server itself refuses a client without TLS."""
+        """Return whether the server itself refuses a client without TLS."""
         words: dict[str, Any] = {
             "host": members.address(1),
             "user": "root",
@@ -153,7 +153,7 @@ def says(members: Members, n: int, words: str) -> bool:
 
 
 def is_logged(members: Members) -> bool:
-    """Whether a row that is written through one member crosses the network in clear text."""
+    """Return whether a row that is written through one member crosses the network in clear text."""
     captured = bytearray()
     with capturing(members.prefix, captured):
         members.root_client(1, f"INSERT INTO ledger.words VALUES (NULL, REPEAT('{WORD}', 9))")

@@ -57,7 +57,7 @@ class Site:
     replica: str
 
     def install(self, *, cut_at: str = "", by: str = "") -> dict[str, Any]:
-        """The installation's own report, or `failed`."""
+        """Return the installation's own report, or `failed`."""
         cut = (f"--env=CUT_AT={cut_at}", f"--env=CUT_BY={by}") if cut_at else ()
         done = subprocess.run(
             [
@@ -83,7 +83,7 @@ class Site:
         self.members.root_client(1, "DROP DATABASE IF EXISTS wordpress; CREATE DATABASE wordpress")
 
     def rows(self) -> dict[str, str]:
-        """How much is in each table that matters, whether there is an administrator, and the titles."""
+        """Return how much is in each relevant table, whether there is an administrator, and the titles."""
         tables = ("users", "posts", "comments", "terms", "term_taxonomy", "term_relationships")
         found = {table: self.sql(f"SELECT COUNT(*) FROM wp_{table}") for table in tables}
         role = "SELECT meta_value FROM wp_usermeta WHERE meta_key = 'wp_capabilities'"
@@ -134,7 +134,7 @@ def _files(scratch: Path, database: str) -> dict[str, Path]:
 
 @pytest.fixture(scope="module")
 def whole(site: Site) -> dict[str, str]:
-    """The rows of an uninterrupted installation."""
+    """Return the rows of an uninterrupted installation."""
     site.empty()
     assert site.install()["did"] == ["installed"]
     assert site.install()["did"] == [], "repeated, it changes nothing"

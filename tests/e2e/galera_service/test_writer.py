@@ -184,7 +184,7 @@ def fill(held: contextlib.ExitStack, endpoint: Endpoint) -> None:
 
 
 def look_of(members: Members, number: int) -> int:
-    """The newest session in which a member polls its own server; 0 if there is none."""
+    """Return the newest session in which a member polls its own server; 0 if there is none."""
     asked = (
         "SELECT IFNULL(MAX(id), 0) FROM information_schema.processlist WHERE user = 'galera_swarm_monitor'"
     )

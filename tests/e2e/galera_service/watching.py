@@ -227,18 +227,18 @@ class Watching:
 
     @property
     def figures(self) -> Figures:
-        """What Prometheus answers."""
+        """Return what Prometheus answers."""
         return Figures(url=self._page("prometheus", config.PAGE_PORT), password=PASSWORD)
 
     def grafana_says(self, password: str) -> str:
-        """Its page; nothing while it does not answer, or refuses the password."""
+        """Return its page; nothing while it does not answer, or refuses the password."""
         try:
             return Figures(url=self._page("grafana", grafana.PORT), password=password).read("")
         except OSError:
             return ""
 
     def up(self) -> set[float]:
-        """The values of `up` for all targets; empty while Prometheus is starting."""
+        """Return the values of `up` for all targets; empty while Prometheus is starting."""
         try:
             return set(self.figures.of("up").values())
         except OSError:
@@ -246,11 +246,11 @@ class Watching:
 
     @property
     def alarms(self) -> Alarms:
-        """What Alertmanager has."""
+        """Return what Alertmanager has."""
         return Alarms(url=self._page("alerts", config.ALERTS_PORT), password=PASSWORD)
 
     def letters(self) -> list[dict[str, Any]]:
-        """The messages that the receiver has got so far."""
+        """Return the messages that the receiver has got so far."""
         lines = docker("logs", f"{self.members.prefix}-letterbox").splitlines()
         return [json.loads(line) for line in lines if line.startswith("{")]
 

@@ -62,7 +62,7 @@ def _up_until_synced(stack: Stack, member: str, how: signal.Signals) -> None:
 
 
 def _endpoint_of_the_first() -> Endpoint:
-    """The first member's address from the cloud, since the stack has no outputs before its first `up`."""
+    """Return the first member's address from the cloud, since there are no outputs before the first `up`."""
     (guest,) = [guest for guest in control("guests") if guest["hostname"] == "spine-1"]
     return Endpoint("galera-1", guest["privateIp"], 3306)
 

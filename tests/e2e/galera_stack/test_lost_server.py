@@ -74,7 +74,7 @@ def test_two_of_three_servers_are_replaced_around_the_survivor(stack: Stack) -> 
 
 
 def _started(hostname: str) -> str:
-    """When the member's container on a server was started."""
+    """Return when the member's container on a server was started."""
     return on_node(
         hostname,
         "docker inspect --format '{{.State.StartedAt}}' $(docker ps -q --filter name=galera-)",

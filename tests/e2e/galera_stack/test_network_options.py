@@ -21,7 +21,7 @@ EVERY = {"network.mtu": 1400, "network.encrypted": True}
 
 @pytest.fixture(scope="module")
 def plugin() -> Iterator[provider_pb2_grpc.ResourceProviderStub]:
-    """The plugin as Pulumi runs it, without a Docker daemon behind it."""
+    """Yield the plugin as Pulumi runs it, without a Docker daemon behind it."""
     name = f"resource-docker-v{plugin_versions()['docker']}"
     command = [str(PULUMI_HOME / "plugins" / name / "pulumi-resource-docker"), "127.0.0.1:1"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as process:
@@ -33,7 +33,7 @@ def plugin() -> Iterator[provider_pb2_grpc.ResourceProviderStub]:
 
 @pytest.fixture(scope="module")
 def stacks(tmp_path_factory: pytest.TempPathFactory) -> Stacks:
-    """What the program gives to the plugin."""
+    """Return what the program gives to the plugin."""
     return Stacks(tmp_path_factory.mktemp("project"))
 
 

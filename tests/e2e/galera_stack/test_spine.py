@@ -100,7 +100,7 @@ def test_a_line_that_the_server_refuses_ends_up_before_any_member_is_touched(sta
 
 
 def _container(endpoint: Endpoint, password: str) -> str:
-    """An ID that changes with each start of the member."""
+    """Return an ID that changes with each start of the member."""
     return str(ask(endpoint, password, "SELECT @@hostname")[0][0])
 
 

@@ -58,7 +58,7 @@ _ROWS = "SELECT text FROM kept.t ORDER BY n"
 
 
 def checkout_of(release: str, place: Path) -> Path:
-    """The release's own files; its Python packages are today's."""
+    """Return the release's own files; its Python packages are today's."""
     archive = subprocess.run(["git", "archive", release], cwd=ROOT, capture_output=True, check=True).stdout
     with tarfile.open(fileobj=io.BytesIO(archive)) as files:
         files.extractall(place, filter="data")
@@ -75,7 +75,7 @@ def checkout_of(release: str, place: Path) -> Path:
 
 @contextmanager
 def deployed_by(release: str, directory: Path, *services: str) -> Iterator[Stack]:
-    """The release's dev stack with these services on and two rows in it, still run by the release."""
+    """Yield the release's dev stack with these services on and two rows in it, still run by the release."""
     program = checkout_of(release, directory / release)
     config = dict(stack_file.read(program / "Pulumi.dev.yaml"))
     config |= {service: {"enabled": True} for service in services}
@@ -95,7 +95,7 @@ def deployed_by(release: str, directory: Path, *services: str) -> Iterator[Stack
 
 
 def volumes_and_networks(cluster: Cluster) -> set[tuple[str, str]]:
-    """The named volumes and overlay networks of each server, with IDs that a replacement would change."""
+    """Return each server's named volumes and overlay networks, with IDs that a replacement would change."""
     # Not Docker's CreatedAt: in 20.10 it moves with the volume's content.
     listed = (
         "cd /var/lib/docker/volumes &&"
@@ -150,7 +150,9 @@ def test_the_rows_of_7c108cc_stay_and_no_server_is_touched(tmp_path: Path) -> No
 
 
 def backup_command(stack: Stack, *words: str) -> str:
-    """The output of `python -m operations.backup`, which every release has, run by the stack's program."""
+    """Return the output of `python -m operations.backup`, which every release has, run by the stack's
+    program.
+    """
     command = [
         str(ROOT / "tools" / "run"),
         "python",

@@ -55,7 +55,7 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
 
 @pytest.fixture(scope="module")
 def before(stack: Stack) -> int:
-    """How often the server was ordered in the sandbox's life until now."""
+    """Return how often the server was ordered in the sandbox's life until now."""
     return ordered("trouble-").get(SERVER, 0)
 
 

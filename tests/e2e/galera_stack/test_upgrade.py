@@ -27,7 +27,7 @@ c=$(docker ps --filter label=com.docker.swarm.service.name --format '{{{{.Image}
 
 
 def refused(stack: Stack, image: str | None) -> str:
-    """The output of an `up` that must be refused without touching any member."""
+    """Return the output of an `up` that must be refused without touching any member."""
     stack.set("database.image", image)
     done = stack.up(check=False)
     assert done.returncode != 0

@@ -35,7 +35,7 @@ def names(server: str, name: str) -> set[str]:
 
 
 def resolves(hostname: str, name: str) -> set[str]:
-    """The addresses from a server's own resolver, bypassing SSH."""
+    """Return the addresses from a server's own resolver, bypassing SSH."""
     output = on_node(hostname, f"getent ahostsv4 {name} || true")
     return {line.split()[0] for line in output.splitlines() if line.strip()}
 
@@ -63,7 +63,7 @@ def addresses(stack: Stack) -> dict[str, str]:
 
 
 def started(hostname: str, service: str) -> str:
-    """When the container of a server's agent was started."""
+    """Return when the container of a server's agent was started."""
     return on_node(
         hostname,
         "docker inspect -f '{{.State.StartedAt}}' "

@@ -34,5 +34,5 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
 
 @pytest.fixture
 def keys(stack: Stack, tmp_path: Path) -> Keys:
-    """A client of the stack's etcd."""
+    """Return a client of the stack's etcd."""
     return Keys(stack.outputs(), tmp_path)

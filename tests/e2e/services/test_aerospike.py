@@ -65,7 +65,7 @@ def facts(host: str) -> dict[str, str]:
 
 
 def is_one(hosts: list[str]) -> bool:
-    """Whether exactly these nodes are one cluster with nothing left to move."""
+    """Return whether exactly these nodes are one cluster with nothing left to move."""
     seen = [facts(host) for host in hosts]
     return (
         len({stats.get("cluster_key") for stats in seen}) == 1
@@ -90,13 +90,13 @@ def inside(hostname: str, service: str, command: str) -> str:
 
 
 def seeds_of(host: str) -> list[str]:
-    """The addresses among a node's seeds, which the agent gave it."""
+    """Return the addresses among a node's seeds, which the agent gave it."""
     known = seeds(info(host, CONFIG)[CONFIG])
     return [name for name, _ in known if name[0].isdigit()]
 
 
 def agent_server() -> str:
-    """The server that the swarm has the agent run on."""
+    """Return the server that the swarm has the agent run on."""
     running = "docker service ps aerospike-discovery -f desired-state=running --format '{{.Node}}'"
     return on_node(f"{NAME}-1", running)
 

@@ -48,7 +48,7 @@ def outputs(stack: Stack) -> dict[str, Any]:
 
 @pytest.fixture(scope="module")
 def diary(outputs: dict[str, Any]) -> Iterator[Diary]:
-    """An alert diary, with the shipped rules replaced by faster ones."""
+    """Yield an alert diary, with the shipped rules replaced by faster ones."""
     figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
     await_condition("everybody answers", lambda: set(figures.of("up").values()) == {1.0}, timeout=120)
     rules = base64.b64encode(hasty_rules().encode()).decode()

@@ -36,7 +36,7 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
 
 
 def run(stack: Stack, *words: str, status: int | None = 0) -> str:
-    """What a command prints; its errors if it has to fail. status: None for any."""
+    """Return what a command prints; its errors if it has to fail. status: None for any."""
     command = [str(ROOT / "tools/cli"), "--stack", stack.name, *words]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=900, check=False)
     print(done.stderr + done.stdout)

@@ -164,7 +164,7 @@ def test_all_agents_killed_at_once_come_back_with_their_identities(stack: Stack)
 
 
 def node_id(hostname: str, token: str) -> str:
-    """The agent's own id, which it keeps in its volume."""
+    """Return the agent's own id, which it keeps in its volume."""
     status, body = api(hostname, "/v1/agent/self", token=token)
     assert status == 200, body
     return str(json.loads(body)["Config"]["NodeID"])

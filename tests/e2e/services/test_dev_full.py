@@ -49,7 +49,7 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
 
 @pytest.fixture(scope="module")
 def outputs(stack: Stack) -> dict[str, Any]:
-    """The stack's outputs after its first `up`."""
+    """Return the stack's outputs after its first `up`."""
     begun = time.monotonic()
     stack.up(timeout=1800)
     took = time.monotonic() - begun

@@ -41,7 +41,7 @@ HERE = PRIVATE_GATEWAY
 
 
 def run(command: str, *words: str, stdin: str = "", status: int = 0) -> str:
-    """What `galera-swarm COMMAND` prints on both streams."""
+    """Return what `galera-swarm COMMAND` prints on both streams."""
     line = [sys.executable, "-m", "galera_swarm", command, "--stack", NAME, *words]
     done = subprocess.run(line, cwd=ROOT, input=stdin, capture_output=True, text=True, check=False)
     assert done.returncode == status, (

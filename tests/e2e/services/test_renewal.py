@@ -109,7 +109,7 @@ def _end(endpoint: tuple[str, int]) -> datetime | None:
 
 
 def _status(stack: Stack, *options: str, code: int = 0) -> str:
-    """What `make status` shows, each run of spaces as one."""
+    """Return what `make status` shows, each run of spaces as one."""
     command = [str(ROOT / "tools" / "run"), "python", "-m", "status", "--stack", stack.name, *options]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120, check=False)
     assert done.returncode == code, done.stdout + done.stderr
@@ -166,5 +166,5 @@ def _recorded(resource: dict[str, Any], end: datetime) -> None:
 
 
 def _plain(value: Any) -> Any:
-    """A value of the state, as exported with its secrets."""
+    """Return a value of the state, as exported with its secrets."""
     return json.loads(value["plaintext"]) if isinstance(value, dict) and "plaintext" in value else value

@@ -42,7 +42,7 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
 
 
 def make(stack: Stack, target: str, **words: str) -> str:
-    """The output of a command from the manual."""
+    """Return the output of a command from the manual."""
     given = (f"{name}={value}" for name, value in words.items())
     done = subprocess.run(
         ["make", "--no-print-directory", target, f"STACK={stack.name}", *given],
@@ -59,7 +59,7 @@ def make(stack: Stack, target: str, **words: str) -> str:
 
 
 def newest(outputs: dict[str, Any]) -> Stored:
-    """The newest backup in the repository."""
+    """Return the newest backup in the repository."""
     with agents_of(outputs) as agents:
         return stored(ask_any(agents, "backups"))[0]
 

@@ -21,7 +21,7 @@ IMAGE = Database().effective_image
 
 @contextmanager
 def service(name: str, script: str) -> Iterator[None]:
-    """A service of three containers that run a script, made by hand and taken away at the end."""
+    """Yield a service of three containers that run a script, made by hand and taken away at the end."""
     options = f"--detach --name {name} --replicas 3 --restart-delay 100ms --entrypoint sh"
     on_node(f"{NAME}-1", f"docker service create {options} {IMAGE} -c '{script}'")
     try:
@@ -56,7 +56,7 @@ def test_containers_that_run_are_counted(stack: Stack) -> None:
 
 
 def seen(props: dict[str, Any]) -> tuple[str, int]:
-    """What a refresh would find."""
+    """Return what a refresh would find."""
     outs = RunningServiceProvider().read(props["service"], props).outs or {}
     return outs["state"], int(outs["running"])
 

@@ -59,7 +59,7 @@ def montreal(toronto: Stack, tmp_path_factory: pytest.TempPathFactory) -> Iterat
 
 @pytest.fixture(scope="module")
 def points() -> dict[str, str]:
-    """A time that Toronto can be restored to, for each role that it has had."""
+    """Return a time that Toronto can be restored to, for each role that it has had."""
     return {}
 
 

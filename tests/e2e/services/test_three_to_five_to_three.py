@@ -20,7 +20,7 @@ FIRST = {f"services-{number}": f"consul-{number}" for number in (1, 2, 3)}
 
 @pytest.fixture(scope="module")
 def agents(stack: Stack) -> dict[str, str]:
-    """When each agent that stays was started, before anything changed; a key is there."""
+    """Return when each agent that stays was started, before anything changed; a key is there."""
     written, _ = api("services-1", "/v1/kv/stays", "-X PUT -d still", token=stack.outputs()["consulToken"])
     assert written == 200
     return _starts()
@@ -82,7 +82,7 @@ def test_switched_off_the_data_of_etcd_is_all_that_is_left(stack: Stack) -> None
 
 
 def _voting_agents(hostname: str) -> int:
-    """How many servers Consul counts, according to one agent."""
+    """Return how many servers Consul counts, according to one agent."""
     return len(json.loads(api(hostname, "/v1/status/peers")[1]))
 
 

@@ -58,7 +58,7 @@ def cluster(outputs: dict[str, Any]) -> Cluster:
 
 
 def serves_clear_text(cluster: Cluster, member: Member) -> bool:
-    """Whether a client without TLS gets in."""
+    """Return whether a client without TLS gets in."""
     at = {"host": member.endpoint.host, "port": member.endpoint.port, "connect_timeout": 10}
     try:
         pymysql.connect(**at, user="root", password=cluster.password, ssl_disabled=True).close()
@@ -104,7 +104,7 @@ def all_is_well(stack: Stack, outputs: dict[str, Any]) -> None:
 
 
 def pages(outputs: dict[str, Any], without: str = "") -> list[str]:
-    """The site's address on each server, or on all but one."""
+    """Return the site's address on each server, or on all but one."""
     found = outputs["wordpress"]["endpoints"]
     return [
         f"http://{endpoint['host']}:{int(endpoint['port'])}"
@@ -215,7 +215,7 @@ def test_with_a_server_down_it_stays_as_it_was(
 
 
 def answers(page: str) -> bool:
-    """Whether the site answers with what the database knows, now."""
+    """Return whether the site answers with what the database knows, now."""
     try:
         with urlopen(f"{page}/?feed=rss2", timeout=5) as answer:
             return bool(answer.status == 200)

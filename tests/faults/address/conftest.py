@@ -17,7 +17,7 @@ def whole() -> None:
 
 @pytest.fixture
 def measured(request: pytest.FixtureRequest) -> list[Figure]:
-    """The figures of this run, to be added to."""
+    """Return the figures of this run, to be added to."""
     return request.config.stash[MEASURED]
 
 

@@ -50,7 +50,9 @@ def await_writes(ledgers: list[Ledger]) -> None:
 
 
 def failovers(sites: Sites) -> dict[str, object]:
-    """What changes with a new view, a new writer, a restart, or a load balancer that gives up a member."""
+    """Return what changes with a new view, a new writer, a restart, or a load balancer that gives up a
+    member.
+    """
     cluster = sites.cluster
     found: dict[str, object] = {"writers": writers(sites.outputs), "containers": cluster.containers()}
     for member in cluster.members:

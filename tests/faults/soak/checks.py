@@ -129,7 +129,7 @@ def succeeds(site: Site, *words: str) -> Iterator[str]:
 
 
 def offered(site: Site) -> list[range]:
-    """The seconds to which `backups` says that a restore can go."""
+    """Return the seconds to which `backups` says that a restore can go."""
     done = site.command("backups", "--json", seconds=_PATIENCE_SECONDS)
     spans = [
         [int(datetime.fromisoformat(backup[key]).timestamp()) for key in ("time", "restorableUntil")]

@@ -123,7 +123,7 @@ class Clients:
 
 
 def contents(endpoint: Endpoint, password: str, database: str = "soak") -> Contents:
-    """What a member has, once it has applied all that the cluster has committed."""
+    """Return what a member has, once it has applied all that the cluster has committed."""
     with connect(endpoint, password, database, seconds=120) as connection, connection.cursor() as cursor:
 
         def column(query: str) -> list[int]:

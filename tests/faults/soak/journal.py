@@ -81,7 +81,7 @@ class Journal:
         return Plan.named(":".join(min(pairs, key=lambda pair: len(self.of(pair)))))
 
     def report(self) -> str:
-        """The latest verdict of each pair, and all findings by area."""
+        """Return the latest verdict of each pair, and all findings by area."""
         latest = {pair: result.verdict for pair in PAIRS for result in self.of(pair)}
         rows = [
             ["", *FAULTS],

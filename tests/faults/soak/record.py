@@ -37,7 +37,7 @@ class Contents:
 
 
 def parties(number: int) -> tuple[int, int]:
-    """The accounts from and to which a transfer moves its own number."""
+    """Return the accounts from and to which a transfer moves its own number."""
     return number % ACCOUNTS, (number + 1 + number % 7) % ACCOUNTS
 
 

@@ -49,7 +49,9 @@ class Server:
 
 
 def processes(servers: list[Server], pattern: str) -> dict[int, Server]:
-    """The servers' processes whose command line matches, by their id on this machine; also frozen ones."""
+    """Return the servers' processes whose command line matches, by their id on this machine; also frozen
+    ones.
+    """
     found = {}
     for process in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):
@@ -120,7 +122,7 @@ class Site:
         return bool(re.search("Accepted (?!.*second)", manager.run(ask)))
 
     def _wanted(self) -> str:
-        """A digest of the program and the configuration."""
+        """Return a digest of the program and the configuration."""
         source = b"".join(
             subprocess.check_output(["git", *words, "--", ":!tests", ":!*.md"], cwd=ROOT)
             for words in (["ls-files", "--stage"], ["diff"])

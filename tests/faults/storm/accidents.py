@@ -52,7 +52,7 @@ class Accident:
 
 
 def drawn(chance: random.Random) -> Accident:
-    """The next fault of this seed."""
+    """Return the next fault of this seed."""
     kind = chance.choices(
         ("server", "container", "transfer", "stop", "freeze", "cut", "link"), (8, 8, 2, 2, 2, 2, 2)
     )[0]

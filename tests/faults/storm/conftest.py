@@ -20,7 +20,7 @@ def whole() -> None:
 
 @pytest.fixture
 def measured(request: pytest.FixtureRequest) -> list[Figure]:
-    """The figures of this run, to be added to; a storm has no mode."""
+    """Return the figures of this run, to be added to; a storm has no mode."""
     return request.config.stash[MEASURED]
 
 

@@ -68,7 +68,7 @@ class MemberLogs:
         return False
 
     def count(self, pattern: str) -> int:
-        """How many lines so far the pattern finds."""
+        """Return how many lines so far the pattern finds."""
         wanted = re.compile(pattern)
         with self._changed:
             return sum(1 for line in self._lines if wanted.search(line))
@@ -150,7 +150,7 @@ class Supervised:
         return shown.endswith("true")
 
     def process(self, n: int) -> int:
-        """The host PID of the member's first process; 0 if it does not run."""
+        """Return the host PID of the member's first process; 0 if it does not run."""
         shown = docker("inspect", "--format", "{{.State.Pid}}", self.members.name(n), check=False)
         return int(shown) if shown.isdigit() else 0
 
@@ -163,7 +163,7 @@ class Supervised:
             thread.join()
 
     def notes(self, n: int) -> str:
-        """The state files in the member's volume, for a failure report."""
+        """Return the state files in the member's volume, for a failure report."""
         look = (
             f"cd {NOTES} && for f in view lineage vote born operator/*; do"
             ' [ ! -f $f ] || echo "$f: $(cat $f)"; done; cat ../grastate.dat; df -h . | tail -n 1'

@@ -104,7 +104,7 @@ class Storm:
 
 @pytest.fixture
 def storm(members: Members, tmp_path: Path) -> Iterator[Storm]:
-    """A cluster that has survived its initial bootstrap."""
+    """Yield a cluster that has survived its initial bootstrap."""
     made = Storm(members, tmp_path)
     print(f"seed {SEED}, {ROUNDS} rounds, log files in {tmp_path}")
     try:

@@ -19,7 +19,7 @@ def way(name: str) -> Setup:
 
 @pytest.fixture
 def seen(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, list[str]]]:
-    """Which setup was measured, and in which containers only the servers ran meanwhile."""
+    """Return which setup was measured, and in which containers only the servers ran meanwhile."""
     found: list[tuple[str, list[str]]] = []
     still: list[str] = []
 

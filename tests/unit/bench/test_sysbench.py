@@ -26,7 +26,7 @@ ACCESS = Access("192.0.2.7", 6446, "a-word")
 
 @pytest.fixture
 def docker(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A fake docker that records its input, prints the file `answer` and exits with `status`."""
+    """Return a fake docker that records its input, prints the file `answer` and exits with `status`."""
     program = tmp_path / "docker"
     program.write_text(
         '#!/bin/sh\ncd "${0%/*}"\necho "$*" >>arguments\ncat >stdin\ncat answer\n'

@@ -32,7 +32,10 @@ HOMOGENEOUS = {"database.mode": "homogeneous", "etcd.enabled": True}
 def changed(
     stacks: Stacks, before: FakeEngine, keys: Mapping[str, Any], **how: Any
 ) -> tuple[FakeEngine, str]:
-    """The next deployment, and the losses that `galera-swarm up` would ask about. Raises its refusal."""
+    """Return the next deployment, and the losses that `galera-swarm up` would ask about.
+
+    Raises its refusal.
+    """
     settings = stacks.settings(deepcopy(keys))
     with mock.patch.object(pulumi.log, "warn") as warn:
         engine = run(lambda: deploy(replace(settings, deployed=deployed_resources())), previous=before, **how)

@@ -19,7 +19,7 @@ for name in ("DOCKER_CONTEXT", "DOCKER_CERT_PATH", "DOCKER_HOST", "SSH_AUTH_SOCK
 
 @pytest.fixture(scope="session")
 def stacks(tmp_path_factory: pytest.TempPathFactory) -> Stacks:
-    """The dev stack, with its SSH key in a directory of its own."""
+    """Return the dev stack, with its SSH key in a directory of its own."""
     root: Path = tmp_path_factory.mktemp("project")
     return Stacks(root)
 
@@ -34,7 +34,9 @@ def cheap_hashes() -> Iterator[None]:
 
 @pytest.fixture(autouse=True)
 def unverified(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """The names of servers whose replacement was to be verified with the cloud, which takes every order."""
+    """Return the names of servers whose replacement was to be verified with the cloud, which takes every
+    order.
+    """
     asked: list[str] = []
     for module in (guest_provider, guard):
         monkeypatch.setattr(module, "ensure_orderable", lambda _cloud, props: asked.append(props["hostname"]))

@@ -29,7 +29,7 @@ class Prior(Protocol):
 
 
 def provider(inputs: Mapping[str, Any]) -> ResourceProvider | None:
-    """The resource's own provider, taken from where the program pickles it; None if it has none."""
+    """Return the resource's own provider, taken from where the program pickles it; None if it has none."""
     pickled = inputs.get("__provider")
     if pickled is None:
         return None
@@ -47,7 +47,7 @@ def _unpickled(pickled: str) -> ResourceProvider:
 def checked(
     provider: ResourceProvider | None, prior: Prior | None, inputs: dict[str, Any], urn: str
 ) -> dict[str, Any]:
-    """The inputs as the provider wants them to be known. Raises RefusedError."""
+    """Return the inputs as the provider wants them to be known. Raises RefusedError."""
     if provider is None:
         return inputs
     result = provider.check(dict(prior.checked) if prior else {}, dict(inputs))
@@ -63,7 +63,7 @@ def operation(
     type_: str,
     ignored: tuple[str, ...],
 ) -> Operation:
-    """What is done to the resource."""
+    """Return what is done to the resource."""
     if prior is None:
         return "create"
     differing = {key for key in {*prior.checked, *new} if prior.checked.get(key) != new.get(key)} - {*ignored}

@@ -21,7 +21,7 @@ class Secret:
 
 
 def opened(value: Any) -> Any:
-    """The same with every secret's value in its place."""
+    """Return the same with every secret's value in its place."""
     if isinstance(value, Secret):
         return opened(value.value)
     if isinstance(value, dict):

@@ -60,13 +60,13 @@ class Stacks:
         self._made: dict[tuple[Any, ...], FakeEngine] = {}
 
     def settings(self, changes: Mapping[str, Any] | None = None) -> Settings:
-        """The dev stack's settings, with other values at some paths (`servers.count`)."""
+        """Return the dev stack's settings, with other values at some paths (`servers.count`)."""
         parsed = parse(spoil(changes or {}, self._dev), "dev", self.root)
         assert isinstance(parsed, Settings), parsed
         return parsed
 
     def first(self, count: int = 3) -> FakeEngine:
-        """The first deployment of so many servers."""
+        """Return the first deployment of so many servers."""
         return self.deployed({"servers.count": count})
 
     def deployed(
@@ -79,7 +79,7 @@ class Stacks:
         targets: frozenset[str] | None = None,
         differing: frozenset[str] = frozenset(),
     ) -> FakeEngine:
-        """A deployment of the changed stack. Raises what the program raises."""
+        """Return a deployment of the changed stack. Raises what the program raises."""
         # The dev stack has three servers; explicit or not, it is the same deployment.
         keys = {"servers.count": 3, **(changes or {})}
         key = (json.dumps(keys, sort_keys=True), previous, preview, world, targets, differing)
@@ -97,7 +97,7 @@ class Stacks:
 
 
 def numbered(engine: FakeEngine, type_: str, names: str) -> list[Registration]:
-    """The resources `names` with 1, 2, 3, … in the place of the `#`, as many as there are."""
+    """Return the resources `names` with 1, 2, 3, … in the place of the `#`, as many as there are."""
     there = {resource.name for resource in engine.of_type(type_)}
     found = []
     while (name := names.replace("#", str(len(found) + 1))) in there:
@@ -106,7 +106,7 @@ def numbered(engine: FakeEngine, type_: str, names: str) -> list[Registration]:
 
 
 def shown(*resources: Registration) -> set[str]:
-    """Names of resources as they appear in the operations."""
+    """Return names of resources as they appear in the operations."""
     return {f"{resource.type} {resource.name}" for resource in resources}
 
 

@@ -20,7 +20,7 @@ ROOT = Path(__file__).resolve().parents[3]
 
 @pytest.fixture
 def asked(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, str, str]]:
-    """A cloud that refuses everybody, and who asked."""
+    """Return a cloud that refuses everybody, and who asked."""
     log: list[tuple[str, str, str]] = []
 
     def preflight(*credentials: str) -> tuple[str, str]:

@@ -31,7 +31,7 @@ def restarted(engine: FakeEngine) -> set[str]:
 
 
 def again(stacks: Stacks, before: FakeEngine, changes: Mapping[str, Any]) -> tuple[FakeEngine, list[str]]:
-    """A deployment that reads the state first, as the program does, and the keys that it warns of."""
+    """Return a deployment that reads the state first, as the program does, and the keys that it warns of."""
     raw, warned = spoil({"servers.count": 3, **changes}, read(ROOT / "Pulumi.dev.yaml")), list[str]()
 
     def program() -> None:

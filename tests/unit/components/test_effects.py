@@ -109,7 +109,9 @@ def test_a_replaced_server_is_asked_about(stacks: Stacks) -> None:
 
 
 def examples(effect: Effect, *left_out: str) -> dict[str, Any]:
-    """The example values, which every optional key must have, of the keys with this effect outside lists."""
+    """Return the example values, which every optional key must have, of the keys with this effect outside
+    lists.
+    """
     found = {key: value for config in (REACHING, *ELSEWHERE) for key, value in leaves(config)}
     return {key: value for key, value in found.items() if effect_of(key) == effect and key not in left_out}
 

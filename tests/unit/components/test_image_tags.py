@@ -13,7 +13,7 @@ from tests.unit.settings.config import TODAY, spoil
 
 @pytest.fixture
 def asked(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """What a registry was asked for that has nothing."""
+    """Return what a registry was asked for that has nothing."""
     log: list[str] = []
 
     def missing(images: dict[str, None]) -> list[str]:

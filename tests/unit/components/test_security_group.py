@@ -9,7 +9,7 @@ ASKED = {"servers.securityGroup": True}
 
 
 def open_ports(stacks: Stacks, **changes: object) -> list[int]:
-    """The TCP ports that a stack's group lets everybody reach."""
+    """Return the TCP ports that a stack's group lets everybody reach."""
     (group,) = stacks.deployed({**ASKED, **changes}).of_type(GROUP)
     rules = group.plain["rules"]
     return sorted(int(rule["portRangeMin"]) for rule in rules if rule.get("protocol") == "tcp")

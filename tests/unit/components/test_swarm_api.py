@@ -27,7 +27,7 @@ def operation(engine: FakeEngine) -> str:
 
 @pytest.fixture
 def from_before(tmp_path: Path) -> tuple[Stacks, FakeEngine]:
-    """A stack whose provider was created with fewer inputs than today's."""
+    """Return a stack whose provider was created with fewer inputs than today's."""
     stacks = Stacks(tmp_path)
     engine = stacks.first(3)
     del engine.shown[""][RECORD]

@@ -47,7 +47,7 @@ def is_check(resource: Registration) -> bool:
 
 
 def failed(before: FakeEngine, changed: FakeEngine) -> FakeEngine:
-    """What the engine remembers when everything was changed and no readiness check succeeded."""
+    """Return what the engine remembers when everything was changed and no readiness check succeeded."""
     state = copy.copy(changed)
     state.shown = before.shown
     state.registered = {

@@ -19,7 +19,7 @@ EXAMPLES = re.findall(
 
 @pytest.fixture(scope="module")
 def deployed(tmp_path_factory: pytest.TempPathFactory) -> list[FakeEngine]:
-    """The page's examples, in their order in one program; twice, one after the other."""
+    """Return the page's examples, in their order in one program; twice, one after the other."""
     settings = Stacks(tmp_path_factory.mktemp("project")).settings()
 
     def program() -> None:

@@ -20,7 +20,7 @@ _CODE = re.compile(r"`([^`\n]+)`")
 
 
 def code_of(page: Path) -> Iterator[str]:
-    """Every piece of code of a page: indented and fenced lines, and what stands between backticks."""
+    """Yield every piece of code of a page: indented and fenced lines, and what stands between backticks."""
     fenced = False
     for line in page.read_text().splitlines():
         if line.startswith("```"):
@@ -62,7 +62,7 @@ def test_pages_lead_to_files_that_a_project_has() -> None:
 
 
 def anchors(page: Path) -> set[str]:
-    """The names of a page's headings, as links have them."""
+    """Return the names of a page's headings, as links have them."""
     headings = re.findall(r"^#+ (.+)$", page.read_text(), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 

@@ -54,7 +54,7 @@ ALERTS = {
 
 
 def prose(markdown: str) -> str:
-    """The text without code and link targets, which may quote identifiers."""
+    """Return the text without code and link targets, which may quote identifiers."""
     return re.sub(r"(?ms)^```.*?^```|`[^`\n]+`|\]\([^)]*\)", " ", markdown)
 
 

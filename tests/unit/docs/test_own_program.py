@@ -42,7 +42,7 @@ print(engine["pulumi-python:dynamic/galera:SyncedMember", "galera-1-synced"].inp
 
 @pytest.fixture
 def program(tmp_path: Path) -> Path:
-    """A program's directory, beside one with the installed package."""
+    """Return a program's directory, beside one with the installed package."""
     (tmp_path / "site").mkdir()
     (tmp_path / "site" / "galera_swarm").symlink_to(ROOT / "galera_swarm")
     directory = tmp_path / "shop"

@@ -22,7 +22,7 @@ _SHELL = ("", "sh")
 
 
 def commands_in(script: str) -> Iterator[list[str]]:
-    """The words of each command, up to a comment, pipe or redirection."""
+    """Yield the words of each command, up to a comment, pipe or redirection."""
     script = script.replace("\\\n", " ")
     for start in _START.finditer(script):
         lexer = shlex.shlex(script[start.end() :] + "\n", posix=True, punctuation_chars="();<>|&\n#")

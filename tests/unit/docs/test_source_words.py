@@ -67,7 +67,7 @@ FILES = [
 
 
 def dialect_of(text: str, allowed: str = "", words: dict[str, str] = CODE_WORDS) -> dict[str, str]:
-    """The dialect in a file's text, including in the parts of snake_case and CamelCase names."""
+    """Return the dialect in a file's text, including in the parts of snake_case and CamelCase names."""
     text = NAMES.sub(" ", prose(text))
     text = re.sub(allowed, " ", text) if allowed else text
     return dialect_in(re.sub(r"\\[nt]|_|(?<=[a-z])(?=[A-Z])", " ", text), words)

@@ -44,7 +44,7 @@ def put(root: Path, files: dict[str, str | None]) -> None:
 
 
 def clone(root: Path, files: dict[str, str | None] | None = None) -> Path:
-    """A clone in which all files are tracked."""
+    """Return a clone in which all files are tracked."""
     put(root, {**FILES, **(files or {})})
     for words in (["init", "-q"], ["add", "--all", "--force"]):
         subprocess.run(["git", *words], cwd=root, check=True)
@@ -52,12 +52,12 @@ def clone(root: Path, files: dict[str, str | None] | None = None) -> Path:
 
 
 def tree(root: Path) -> dict[str, bytes]:
-    """All files below a directory, by their relative paths."""
+    """Return all files below a directory, by their relative paths."""
     return {str(file.relative_to(root)): file.read_bytes() for file in root.rglob("*") if file.is_file()}
 
 
 def released(commit: str, place: Path) -> Path:
-    """The repository's files at a commit. Skips the test in a clone without that history."""
+    """Return the repository's files at a commit. Skips the test in a clone without that history."""
     archive = subprocess.run(["git", "archive", commit], cwd=Path(__file__).parents[3], capture_output=True)
     if archive.returncode != 0:
         pytest.skip(f"this clone does not have commit {commit}")

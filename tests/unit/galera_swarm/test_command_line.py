@@ -22,7 +22,7 @@ ROOT = Path(__file__).resolve().parents[3]
 
 @pytest.fixture
 def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """An empty directory with a blank in its path, where the package carries the small repository."""
+    """Return an empty directory with a blank in its path, where the package carries the small repository."""
     put(tmp_path / "source", dict(FILES))
     monkeypatch.setattr(carried, "source", lambda: tmp_path / "source")
     monkeypatch.setattr(command_line, "version", lambda: "1.2.0")

@@ -43,7 +43,7 @@ def old(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module", params=["new", "converted", "converted from 0.2.0"])
 def project(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A thin project as a colleague gets it from git."""
+    """Return a thin project as a colleague gets it from git."""
     place = tmp_path_factory.mktemp("project")
     if "0.2.0" in request.param:
         launch("new", "db", cwd=place, version=request.getfixturevalue("old"))

@@ -38,7 +38,7 @@ def backup(name: str, at: int) -> list[Snapshot]:
 
 
 def day(n: int) -> list[Snapshot]:
-    """A backup at midnight, and the log up to it."""
+    """Return a backup at midnight, and the log up to it."""
     log = f"logs line=x.1.s first={(n - 1) * DAY} last={n * DAY} at={n * DAY}"
     return [*backup(f"b{n}", n * DAY), snapshot(f"l{n}", log, n * DAY)]
 

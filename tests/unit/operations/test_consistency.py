@@ -19,7 +19,7 @@ SPECIAL = {"-": ABSENT, "?": Reading(failure="aborted")}
 
 
 def seen(values: str, **how: bool) -> Observation:
-    """One letter for each member."""
+    """Return one letter for each member."""
     readings = [SPECIAL.get(value, Reading(checksum=value)) for value in values]
     return Observation(readings=dict(zip(MEMBERS, readings, strict=False)), **how)
 

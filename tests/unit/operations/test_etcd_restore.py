@@ -57,7 +57,7 @@ TAKEN, BACK, STARTED = "mv -T restore.data data", "rm -rf data && mv -T", "etcd-
 
 @pytest.fixture
 def volumes(members: list[Member], tmp_path: Path) -> list[Path]:
-    """A volume for each member, with data and with the leftovers of earlier restores."""
+    """Return a volume for each member, with data and with the leftovers of earlier restores."""
     made = []
     for member in members:
         volume = tmp_path / member.name
@@ -78,7 +78,7 @@ def source(tmp_path: Path) -> Path:
 
 
 def held(volumes: list[Path]) -> list[str]:
-    """The content of each member's data."""
+    """Return the content of each member's data."""
     return [(volume / "data" / "is").read_text() for volume in volumes]
 
 

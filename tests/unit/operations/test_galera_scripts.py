@@ -35,7 +35,7 @@ esac
 
 @pytest.fixture
 def lonely(tmp_path: Path) -> Shell:
-    """A running member that has lost its quorum. Its lineage has an earlier bootstrap at 7."""
+    """Return a running member that has lost its quorum. Its lineage has an earlier bootstrap at 7."""
     peers = FakePeers(tmp_path)
     peers.program("mariadb", CLIENT)
     shell = peers.member("galera-1", "10.0.0.1")

@@ -20,7 +20,7 @@ FILE = Path(__file__).with_suffix(".json")
 
 
 def declared(declare: Callable[[], Resource]) -> tuple[ResourceProvider, dict[str, Any]]:
-    """A resource's provider, and the inputs that it passes to Pulumi, with secrets unwrapped."""
+    """Return a resource's provider, and the inputs that it passes to Pulumi, with secrets unwrapped."""
 
     async def inputs() -> tuple[ResourceProvider, dict[str, Any]]:
         with mock.patch.object(Resource, "__init__", return_value=None) as base:
@@ -34,7 +34,7 @@ def declared(declare: Callable[[], Resource]) -> tuple[ResourceProvider, dict[st
 
 
 def checked(name: str, before: dict[str, Any]) -> tuple[ResourceProvider, dict[str, Any]]:
-    """The provider, and the inputs that its `check` returns for the old inputs `before`."""
+    """Return the provider, and the inputs that its `check` returns for the old inputs `before`."""
     provider, inputs = declared(RESOURCES[name][0])
     result = provider.check(dict(before), inputs)
     assert not result.failures, [failure.reason for failure in result.failures]

@@ -32,7 +32,7 @@ class FakeServer:
         subprocess.run(["bash", "-c", f"{fakes}\n{moved}"], cwd=self.room, check=True)
 
     def starts(self, drop_in: str = DOCKER_DROP_IN) -> bool:
-        """False if the unit's ExecStartPre gets as far as its first sleep."""
+        """Return False if the unit's ExecStartPre gets as far as its first sleep."""
         *shell, script = shlex.split((self.room / drop_in[1:]).read_text().partition("ExecStartPre=")[2])
         done = subprocess.run([*shell, f"sleep() {{ exit 7; }}; {script}"], cwd=self.room, check=False)
         assert done.returncode in (0, 7)

@@ -53,7 +53,7 @@ def test_inputs_and_secrets(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def _outputs_of(name: str) -> list[str]:
-    """The attributes that the class declares beside its inputs."""
+    """Return the attributes that the class declares beside its inputs."""
     module = next(module for module in MODULES if hasattr(module, name))
     known = getattr(module, f"{name}Provider").INPUTS
     return [key for key in getattr(module, name).__annotations__ if key not in known]

@@ -17,7 +17,7 @@ from providers.stateless import StatelessProvider, changed, gone, holds_unknown,
 
 
 def _every_provider() -> list[type[StatelessProvider]]:
-    """All providers below `providers`."""
+    """Return all providers below `providers`."""
     for module in pkgutil.walk_packages(providers.__path__, "providers."):
         importlib.import_module(module.name)
     found, bases = [], [StatelessProvider]

@@ -13,7 +13,7 @@ from sandbox.api.transactions import Transactions
 
 @pytest.fixture
 def cloud(tmp_path: Path) -> Iterator[Cloud]:
-    """A cloud without a server in front."""
+    """Yield a cloud without a server in front."""
     store = Store(tmp_path / "cloud.sqlite")
     driver = MemoryDriver()
     transactions = Transactions(store, driver, 0)

@@ -8,7 +8,7 @@ from sandbox.api.requests import from_create
 
 
 def request(**changes: Any) -> dict[str, Any]:
-    """A create request without a flavor: two CPUs with 4 GB."""
+    """Return a create request without a flavor: two CPUs with 4 GB."""
     return {
         "hostname": "db",
         "domain": "example.com",

@@ -13,12 +13,12 @@ from sandbox.api.filters import apply
 
 
 def data(*values: Any) -> list[dict[str, Any]]:
-    """The options of `in` and its like."""
+    """Return the options of `in` and its like."""
     return [{"name": "data", "value": list(values)}]
 
 
 def dated(operation: str, **dates: str) -> dict[str, Any]:
-    """A condition on dates."""
+    """Return a condition on dates."""
     return {
         "operation": operation,
         "options": [{"name": name, "value": [text]} for name, text in dates.items()],
@@ -26,7 +26,7 @@ def dated(operation: str, **dates: str) -> dict[str, Any]:
 
 
 def chosen(items: list[dict[str, Any]], wanted: dict[str, Any], kind: str = "Virtual_Guest") -> list[Any]:
-    """The ids that a filter leaves."""
+    """Return the ids that a filter leaves."""
     return [item["id"] for item in apply(items, wanted, kind)]
 
 

@@ -22,7 +22,7 @@ GUEST: dict[str, Any] = {
 
 
 def show(mask: str, value: Any = GUEST, kind: str = "Virtual_Guest") -> Any:
-    """What a client sees through a mask."""
+    """Return what a client sees through a mask."""
     selection = parse(mask)
     check(selection, kind)
     return project(value, kind, selection)
@@ -114,7 +114,7 @@ def selections(kind: str, depth: int) -> st.SearchStrategy[dict[str, Any]]:
 
 
 def written(wanted: dict[str, Any], *, dotted: bool, gap: str) -> str:
-    """The same names as text, in one of the forms of the API."""
+    """Return the same names as text, in one of the forms of the API."""
     parts = []
     for name, below in wanted.items():
         if dotted and len(below) == 1:
@@ -125,7 +125,7 @@ def written(wanted: dict[str, Any], *, dotted: bool, gap: str) -> str:
 
 
 def nested(selection: Selection) -> dict[str, Any]:
-    """A selection as nested names."""
+    """Return a selection as nested names."""
     return {name: nested(below) for (name, _), below in selection.items.items()}
 
 

@@ -36,7 +36,7 @@ def until(condition: Callable[[], object]) -> None:
 
 @pytest.fixture
 def screen(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Callable[..., str]:
-    """The text of `status` on a narrow terminal, after its exit status."""
+    """Return the text of `status` on a narrow terminal, after its exit status."""
     monkeypatch.setenv("COLUMNS", "40")
     monkeypatch.setattr(status, "checkout_layout", lambda: LAYOUT)
 
@@ -81,7 +81,7 @@ def test_the_whole_screen(cloud: Cloud, screen: Callable[..., str]) -> None:
 
 
 def refuse(verb: str, path: str) -> Any:
-    """A control request when the API is not running."""
+    """Return a control request when the API is not running."""
     message = f"{verb} {path}: nothing listens"
     raise NotRunningError(message)
 

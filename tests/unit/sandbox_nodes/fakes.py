@@ -42,7 +42,7 @@ class FakeDocker(Docker):
         return self._done(0, "", "")
 
     def called(self, *words: str) -> list[list[str]]:
-        """The commands that began with these words."""
+        """Return the commands that began with these words."""
         return [command for command in self.commands if tuple(command[: len(words)]) == words]
 
     @staticmethod

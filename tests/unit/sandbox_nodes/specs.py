@@ -22,5 +22,5 @@ PLAIN = NodeSpec(
 
 
 def spec(**changes: Any) -> NodeSpec:
-    """The plain server, changed."""
+    """Return the plain server, changed."""
     return replace(PLAIN, **changes)

@@ -108,7 +108,7 @@ FILES: list[tuple[str, dict[str, str], str]] = [
 
 @pytest.fixture
 def etc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """An /etc/apt of the test's own, which apt takes for the machine's."""
+    """Return an /etc/apt of the test's own, which apt takes for the machine's."""
     for name in ("http_proxy", "https_proxy"):
         monkeypatch.delenv(name, raising=False)
     (tmp_path / "sources.list.d").mkdir()

@@ -146,7 +146,7 @@ def test_ssh_trusts_only_the_recorded_host_key() -> None:
 
 
 def made_key(file: Path) -> str:
-    """A key pair; the private half in a file, the public one as a line of `authorized_keys`."""
+    """Return a key pair; the private half in a file, the public one as a line of `authorized_keys`."""
     private = Ed25519PrivateKey.generate()
     file.parent.mkdir(parents=True)
     file.write_bytes(private.private_bytes(Encoding.PEM, PrivateFormat.OpenSSH, NoEncryption()))

@@ -30,7 +30,7 @@ NODE = NODES[BOOKWORM]
 
 @pytest.fixture
 def layout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Layout:
-    """A layout with a fixed apt configuration, since the real one is irrelevant here and slow to read."""
+    """Return a layout with a fixed apt setup, since the real one is irrelevant here and slow to read."""
     config = AptConfig(sources=(Source("http://mirror.example.com/debian", "trixie"),))
     monkeypatch.setattr(apt, "config_for", lambda release: config)
     layout = Layout(tmp_path)

@@ -68,7 +68,7 @@ def test_our_own_sandbox_is_left_alone(
 
 @pytest.fixture
 def serving_elsewhere(tmp_path: Path) -> Iterator[subprocess.Popen[bytes]]:
-    """A process that looks like the API of another checkout."""
+    """Yield a process that looks like the API of another checkout."""
     package = tmp_path / "sandbox"
     package.mkdir()
     (package / "__init__.py").touch()

@@ -29,11 +29,11 @@ class Functions:
         self._calls = {name: self._named(text) for name, text in self._texts.items()}
 
     def all(self) -> str:
-        """All definitions."""
+        """Return all definitions."""
         return self.for_script(" ".join(self._texts))
 
     def for_script(self, script: str) -> str:
-        """The definitions that a script may need, directly or through what it sources and calls."""
+        """Return the definitions that a script may need, directly or through what it sources and calls."""
         files = (Path(*found.groups()) for found in _READS.finditer(script))
         reached = set[str]()
         ahead = self._named(" ".join([script, *self._statements, *map(_text_of_service, files)]))
@@ -69,13 +69,15 @@ def _definition(line: str, following: Iterator[str]) -> Iterator[str]:
 
 @cache
 def functions(*files: Path) -> Functions:
-    """The files' functions, parsed once for all tests."""
+    """Return the files' functions, parsed once for all tests."""
     return Functions(files)
 
 
 @cache
 def _text_of_service(file: Path) -> str:
-    """The text of a service file that a script sources itself, and of the other files in its directory."""
+    """Return the text of a service file that a script sources itself, and of the other files in its
+    directory.
+    """
     service = program_dir()
     beside = (service / file).parent.glob("*.sh") if len(file.parts) > 1 else ()
     return "\n".join(path.read_text() for path in (service / file, *beside) if path.is_file())

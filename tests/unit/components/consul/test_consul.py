@@ -44,7 +44,7 @@ class OtherVolumes(World):
 
 
 def without(engine: FakeEngine, what: str) -> FakeEngine:
-    """The same stack after a refresh that found this one gone."""
+    """Return the same stack after a refresh that found this one gone."""
     left = copy.copy(engine)
     left.registered = {
         urn: resource

@@ -23,7 +23,7 @@ DOCKER = {
 
 
 def with_docker(**info: Any) -> dict[str, Any]:
-    """The facts of a server whose owner has installed Docker."""
+    """Return the facts of a server whose owner has installed Docker."""
     return {"engine": "installed", "info": json.dumps(DOCKER | info)}
 
 

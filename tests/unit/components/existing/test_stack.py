@@ -163,7 +163,7 @@ def test_a_change_that_cannot_work_ends_the_run_with_one_message(
 
 
 def public(project: Project, number: int, *private: str) -> dict[str, Any]:
-    """An entry without privateIp, whose SSH arrives at a public address."""
+    """Return an entry without privateIp, whose SSH arrives at a public address."""
     address = f"93.184.216.{number}"
     project.servers[address].facts = {"address": [f"{address} eth0 1500" for address in (address, *private)]}
     return {"name": f"db-{number}", "host": address}

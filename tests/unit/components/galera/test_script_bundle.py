@@ -22,7 +22,9 @@ TEXTS = st.lists(
 
 
 def unpack(scripts: dict[str, str], into: Path, *arguments: str) -> list[str]:
-    """What the started script says: the arguments that reached it, its own directory, and the current one."""
+    """Return what the started script says: the arguments that reached it, its own directory, and the current
+    one.
+    """
     program = into.parent / "program.sh"
     program.write_text(bundle(scripts, into=str(into), start="start"))
     with subprocess.Popen(

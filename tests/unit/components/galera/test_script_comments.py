@@ -40,7 +40,7 @@ COMMENTS = st.text("ab '\"`$(){}<#\\", max_size=8).map(lambda text: f"#{text}")
 
 
 def parsed(text: str) -> str:
-    """The program as its own interpreter understands it."""
+    """Return the program as its own interpreter understands it."""
     if text.startswith("#!/usr/bin/perl"):
         command = ["perl", "-MO=Deparse"]
     else:

@@ -63,6 +63,6 @@ def run_functions(
 
 
 def calls(room: Path) -> list[str]:
-    """What the fakes wrote down."""
+    """Return what the fakes wrote down."""
     path = room / "calls"
     return path.read_text().splitlines() if path.exists() else []

@@ -170,44 +170,44 @@ class FakeServer:
 
     @property
     def filesystem_gib(self) -> int:
-        """The size of the filesystem."""
+        """Return the size of the filesystem."""
         return int((self.room / "filesystem.bytes").read_text()) // GIB
 
     @property
     def grown_by(self) -> list[str]:
-        """The calls that made something larger; DEV is the devices' directory, MOUNT_POINT the disk's."""
+        """Return the calls that grew something; DEV is the devices' directory, MOUNT_POINT the disk's."""
         growers = ("pvresize", "lvextend", "btrfs filesystem resize", "resize2fs", "xfs_growfs MOUNT_POINT")
         calls = [call.replace(str(self.data_root), "MOUNT_POINT") for call in self.asked]
         return [call for call in calls if call.startswith(growers)]
 
     @property
     def data_root(self) -> Path:
-        """Where the disk is to be mounted."""
+        """Return where the disk is to be mounted."""
         return self.room / "docker"
 
     @property
     def filesystem(self) -> Path:
-        """What lies on the filesystem of the disk, mounted or not."""
+        """Return what lies on the filesystem of the disk, mounted or not."""
         return self.room / "filesystem"
 
     @property
     def fstab(self) -> Path:
-        """The table of filesystems."""
+        """Return the table of filesystems."""
         return self.room / "fstab"
 
     @property
     def mounted(self) -> list[str]:
-        """The places at which the filesystem is mounted."""
+        """Return the places at which the filesystem is mounted."""
         return [name for name in ("docker", "state/disk") if (self.room / name).is_symlink()]
 
     @property
     def asked(self) -> list[str]:
-        """All calls so far, with DEV for the directory of the devices."""
+        """Return all calls so far, with DEV for the directory of the devices."""
         return [call.replace(str(self.room / "dev"), "DEV") for call in calls(self.room)]
 
     @property
     def written_over(self) -> list[str]:
-        """The calls that wrote to a disk below its filesystem."""
+        """Return the calls that wrote to a disk below its filesystem."""
         writers = ("mkfs.", "pvcreate", "vgcreate", "lvcreate", "vgremove", "wipefs -a")
         return [call for call in self.asked if call.startswith(writers)]
 

@@ -15,7 +15,7 @@ PUBLIC, PRIVATE = str(FACTS.public_ip), FACTS.private_ip
 
 
 def can_make_namespaces() -> bool:
-    """Whether this machine lets a test have networks and packet filters of its own."""
+    """Return whether this machine lets a test have networks and packet filters of its own."""
     probe = "ip link add gs0 type veth peer name gs1 && iptables -S INPUT"
     return (
         all(shutil.which(tool) for tool in ("unshare", "nsenter", "ip", "iptables", "perl"))
@@ -63,13 +63,13 @@ class FakeHost(Namespaces):
         self.run("host", f"sh {self.room}/program {argument}")
 
     def keep(self, checksum: str) -> "subprocess.CompletedProcess[str]":
-        """One of the checks that the service on each server makes with the program."""
+        """Return one of the checks that the service on each server makes with the program."""
         return self.run("host", f"sh {self.room}/program keep '{checksum.strip()}'")
 
     def answers(self, where: str, address: str, ports: Collection[int], source: str = "") -> set[int]:
-        """Those of the ports that take a connection from there, which comes from the address `source`."""
+        """Return the ports that take a connection from there, which comes from the address `source`."""
         return {port for _, port in self.reached(where, [(address, port) for port in ports], source)}
 
     def rules(self, command: str = "iptables") -> list[str]:
-        """All rules of the filter table."""
+        """Return all rules of the filter table."""
         return self.run("host", f"{command} -S").stdout.splitlines()

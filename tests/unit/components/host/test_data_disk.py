@@ -34,7 +34,7 @@ every_filesystem = pytest.mark.parametrize("plan", sorted(TYPES))
 
 
 def ours(plan: str) -> str:
-    """What blkid says of a filesystem that was made under `plan`."""
+    """Return what blkid says of a filesystem that was made under `plan`."""
     return f"LABEL=galera-swarm\nTYPE={TYPES[plan]}\n"
 
 
@@ -45,7 +45,7 @@ def note_formatting(server: FakeServer) -> None:
 
 
 def line_of(server: FakeServer) -> str:
-    """The line that the data disk should have in fstab."""
+    """Return the line that the data disk should have in fstab."""
     volume = "docker" if server.plan == "lvm-btrfs" else "xvdc"
     options = f"noatime,nofail,x-systemd.device-timeout=0 0 {2 if server.plan == 'ext4' else 0}"
     return f"UUID=uuid-of-{volume} {server.data_root} {TYPES[server.plan]} {options}\n"

@@ -23,7 +23,7 @@ every_filesystem = pytest.mark.parametrize("plan", sorted(TYPES))
 
 
 def in_service(room: Path, plan: str) -> FakeServer:
-    """A server that was prepared before, its disk of 10 GiB mounted."""
+    """Return a server that was prepared before, its disk of 10 GiB mounted."""
     server = FakeServer(room, plan)
     done = server.set_up()
     assert done.returncode == 0, done.stderr

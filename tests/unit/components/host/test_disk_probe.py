@@ -27,7 +27,7 @@ FAKES = {
 def probe(
     room: Path, call: str, *, filesystem: str = "btrfs", device: str = "auto", **more: Any
 ) -> "subprocess.CompletedProcess[str]":
-    """One call of the probe's functions on the machine in `room`."""
+    """Return one call of the probe's functions on the machine in `room`."""
     return run_functions(
         room,
         files=["disk_probe"],
@@ -70,7 +70,7 @@ def decide(
 
 
 def system(name: str = "xvda", number: str = "202:0") -> FakeDisk:
-    """A system disk with one partition."""
+    """Return a system disk with one partition."""
     major, minor = number.split(":")
     return FakeDisk(name, number, "PTTYPE=dos", partitions={f"{name}1": f"{major}:{int(minor) + 1}"})
 

@@ -18,7 +18,7 @@ FAKES = {
 
 
 def reported(room: Path, mounts: list[str], disk: str = "none") -> dict[str, list[str]]:
-    """The facts about `link/volumes`, a directory that is not there yet below a link to `srv/docker`."""
+    """Return the facts about `link/volumes`, a directory that is missing below a link to `srv/docker`."""
     (room / "srv/docker").mkdir(parents=True, exist_ok=True)
     (room / "link").symlink_to("srv/docker")
     (room / "mounts").write_text("\n".join(mounts).replace("ROOM", str(room)) + "\n")

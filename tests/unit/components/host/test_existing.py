@@ -123,7 +123,7 @@ def test_a_member_is_reached_only_through_its_published_port(host: FakeHost, alo
 
 
 def attempt(room: Path, installing: str) -> int:
-    """The package step, where the file `installed` is dpkg's list. Returns its exit status."""
+    """Return the package step, where the file `installed` is dpkg's list. Returns its exit status."""
     (room / "state/before").mkdir(parents=True, exist_ok=True)
     return run_functions(
         room,

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.skipif(
 
 @pytest.fixture
 def host(tmp_path: Path) -> Iterator[FakeHost]:
-    """A host with listeners on every address."""
+    """Yield a host with listeners on every address."""
     made = FakeHost(tmp_path)
     made.listen("host", PORTS)
     yield made

@@ -25,7 +25,7 @@ pytestmark = pytest.mark.skipif(
 
 @pytest.fixture(scope="module")
 def host(tmp_path_factory: pytest.TempPathFactory) -> Iterator[FakeHost]:
-    """A server with containers, and neighbours who have a route to each of them."""
+    """Yield a server with containers, and neighbours who have a route to each of them."""
     made = FakeHost(tmp_path_factory.mktemp("host"))
     made.connect("vpn", "wg0", f"{VPN}/24", "192.168.77.9/24")
     made.run(

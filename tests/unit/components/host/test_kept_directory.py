@@ -20,7 +20,7 @@ esac
 
 
 def keep(room: Path, *, container: bool = True, mounts: str = "/data", old: str | None = "text") -> str:
-    """The script's words, where a container has those mounts, and `old` in a file of its directory."""
+    """Return the script's words, where a container has those mounts, and `old` in a file of its directory."""
     (room / "container").write_text("c0ffee\n" if container else "")
     (room / "mounts").write_text(f"{mounts}\n")
     if old is not None:

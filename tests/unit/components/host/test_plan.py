@@ -32,7 +32,7 @@ def test_an_option_asks_for_what_only_it_needs() -> None:
 
 
 def settings(plan: EnginePlan, filesystem: Filesystem = "btrfs", datacenter: str = "dal13") -> DaemonSettings:
-    """The settings of one server."""
+    """Return the settings of one server."""
     return daemon_settings(plan, filesystem=filesystem, datacenter=datacenter, instance_type="public_cloud")
 
 

@@ -22,7 +22,7 @@ if [ "$3" = -I ]; then touch "rule$7"; else rm "rule$7" || exit 1; fi
 def run(
     room: Path, call: str, *, managers: int = 1, availability: str = "active", on_stop: str = ":"
 ) -> list[str]:
-    """What `call`, in which ./program is the program, changes."""
+    """Return what `call`, in which ./program is the program, changes."""
     text = stop_program(HostPlan()).replace(STATE_DIR, str(room))
     (room / "program").write_text(text.replace("\nPATH=", f"\nPATH={room}/fake-bin:"))
     (room / "program").chmod(0o755)

@@ -17,12 +17,12 @@ def resource(name: str, kind: str = NETWORK, **more: Any) -> dict[str, Any]:
 
 
 def file(name: str, kind: str = CONFIG, **more: Any) -> dict[str, Any]:
-    """The stack's one config, whose name depends on its content."""
+    """Return the stack's one config, whose name depends on its content."""
     return resource("cnf", kind, inputs={"name": name}, **more)
 
 
 def made(name: str, kind: str = CONFIG) -> dict[str, Any]:
-    """The resource as the state has it after adoption."""
+    """Return the resource as the state has it after adoption."""
     return file(name, kind, id=f"id of {name}", outputs={"name": name, "id": f"id of {name}"})
 
 

@@ -19,7 +19,7 @@ from tools.errors import ToolError
 
 @pytest.fixture
 def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A checkout whose stack `prod` is on a real cloud, and a user who is logged in elsewhere."""
+    """Return a checkout whose stack `prod` is on a real cloud, and a user who is logged in elsewhere."""
     monkeypatch.setattr(environment, "STATE", tmp_path / ".pulumi-state")
     monkeypatch.setattr(environment, "PASSPHRASE_FILE", tmp_path / ".secrets" / "passphrase")
     monkeypatch.setattr(environment, "PULUMI_HOME", tmp_path / ".pulumi-home")

@@ -20,7 +20,7 @@ STACK: Any = SimpleNamespace(name="prod", environment={}, recover=lambda: None, 
 
 @pytest.fixture
 def rig(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
-    """A local state, whose version is on the only server."""
+    """Yield a local state, whose version is on the only server."""
     backend, servers = f"file://{tmp_path}/alice", FakeServers(tmp_path)
     made = SimpleNamespace(backend=backend, state=state(backend, 1), servers=servers, copier=[], signals=[])
     made.version, made.file = stored(made.state), tmp_path / "db-1" / "version"

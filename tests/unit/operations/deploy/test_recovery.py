@@ -25,7 +25,7 @@ def lock(directory: Path, **content: Any) -> Path:
 
 @pytest.fixture
 def engine(tmp_path: Path) -> Iterator[subprocess.Popen[bytes]]:
-    """A process with Pulumi's name."""
+    """Yield a process with Pulumi's name."""
     program = tmp_path / "pulumi"
     shutil.copy(shutil.which("sleep") or "/bin/sleep", program)
     process = subprocess.Popen([str(program), "60"])

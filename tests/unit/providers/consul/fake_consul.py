@@ -193,12 +193,12 @@ class FakeSites:
 
 
 def ssh(name: str) -> dict[str, Any]:
-    """The `ssh` input that leads to a server."""
+    """Return the `ssh` input that leads to a server."""
     return {"host": name, "port": 22.0, "user": "root", "hostKey": "k k", "privateKey": "p"}
 
 
 def volume_props(name: str = "db-3", **changes: Any) -> dict[str, Any]:
-    """The inputs of an `AgentVolume`."""
+    """Return the inputs of an `AgentVolume`."""
     return {
         "ssh": ssh(name),
         "server_id": "7",

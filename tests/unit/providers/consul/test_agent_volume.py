@@ -19,7 +19,7 @@ def made(sites: FakeSites) -> FakeSites:
 
 
 def refreshed(**changes: Any) -> dict[str, Any] | None:
-    """What a refresh of db-3's volume leaves in the state; None if it removes the resource."""
+    """Return what a refresh of db-3's volume leaves in the state; None if it removes the resource."""
     found = AgentVolumeProvider().read("db-3-1a2b", volume_props(**changes))
     return found.outs if found.id else None
 

@@ -44,7 +44,7 @@ class Entry:
 
     @property
     def client_url(self) -> str:
-        """Where clients reach it."""
+        """Return where clients reach it."""
         return self.url.replace(":2380", ":2379")
 
 
@@ -159,7 +159,7 @@ class FakeEtcd:
         yield server
 
     def served_until(self, server: FakeEtcdServer, host: str, port: int) -> datetime | None:
-        """The certificate at the peer port, which is open as soon as the member runs."""
+        """Return the certificate at the peer port, which is open as soon as the member runs."""
         shows = next(peer for peer in self.servers if peer.url == f"https://{host}:{port}")
         if not (shows.is_running and shows.is_up):
             return None
@@ -220,7 +220,7 @@ class FakeEtcd:
         return _succeeded("done")
 
     def _health(self, queried: list[Entry]) -> Completed:
-        """The JSON on stdout, and status 1 if any endpoint has an error, as of 3.6.6."""
+        """Return the JSON on stdout, and status 1 if any endpoint has an error, as of 3.6.6."""
         health: list[dict[str, Any]] = []
         for entry in queried:
             error = "".join(f"{alarm} " for alarm in self.alarms)

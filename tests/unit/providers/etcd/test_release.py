@@ -16,7 +16,7 @@ IMAGE = "quay.io/coreos/etcd:v{}"
 
 
 def given(cluster: FakeEtcd, version: str, before: str = "") -> dict[str, Any]:
-    """What the program records once the members may have the image."""
+    """Return what the program records once the members may have the image."""
     provider = EtcdReleaseProvider()
     news = {"image": IMAGE.format(version), "peers": cluster.peers(3), "volume": "etcd-data"}
     if before:

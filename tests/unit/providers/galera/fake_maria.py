@@ -195,7 +195,7 @@ _STATEMENTS: list[tuple[str, Any]] = [
 
 
 def installed(monkeypatch: pytest.MonkeyPatch) -> FakeMaria:
-    """The cluster that the providers of databases and users reach."""
+    """Return the cluster that the providers of databases and users reach."""
     maria = FakeMaria()
     monkeypatch.setattr("providers.patience.time.sleep", lambda _seconds: None)
     for module in (accounts, database_provider, root_account, user_provider):

@@ -51,7 +51,7 @@ class FakeServer(Session):
         return run_here(self.root, command, stdin=stdin, timeout_seconds=timeout_seconds)
 
     def volume(self, name: str) -> Path:
-        """The data volume, made if it is not there."""
+        """Return the data volume, made if it is not there."""
         path = self.root / "volumes" / name
         path.mkdir(exist_ok=True)
         return path
@@ -94,5 +94,5 @@ class FakeClock:
 
 
 def ssh(server: Session) -> dict[str, Any]:
-    """The `ssh` input that leads to a server."""
+    """Return the `ssh` input that leads to a server."""
     return {"host": server.name, "port": 22.0, "user": "root", "hostKey": "k k", "privateKey": "p"}

@@ -74,7 +74,7 @@ def test_sql_view(
 
 
 def server(number: int, *services: str) -> Node:
-    """A node that is a server of the stack, with seats of these services."""
+    """Return a node that is a server of the stack, with seats of these services."""
     labels = {SERVER_LABEL: f"db-{number}", **{seat_label(service): "yes" for service in services}}
     return Node(
         node_id=f"n{number}",

@@ -64,7 +64,7 @@ VIEW = (
 
 
 def run(server: FakeServer) -> str:
-    """The docker arguments of the last test start."""
+    """Return the docker arguments of the last test start."""
     return next(call for call in reversed(calls(server)) if call.startswith("run "))
 
 

@@ -19,7 +19,7 @@ def release(text: str) -> Release:
 
 
 def members(*texts: str) -> list[MemberRun]:
-    """What each runs; `?` is an unreachable member, and `10.11.14 down` one that last ran that."""
+    """Return what each runs; `?` is an unreachable member, and `10.11.14 down` one that last ran that."""
     found = []
     for number, text in enumerate(texts, 1):
         version, _, lacks = text.partition(" ")

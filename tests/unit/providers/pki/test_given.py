@@ -19,7 +19,7 @@ NOW = datetime(2026, 12, 22, 12, tzinfo=UTC)
 
 
 def root(name: str) -> tuple[str, str]:
-    """The certificate and key of a CA."""
+    """Return the certificate and key of a CA."""
     key = new_key()
     return self_signed(key, name, begins=NOW - timedelta(99), ends=NOW + timedelta(999)), key
 
@@ -116,7 +116,7 @@ SERVER = x509.DNSName("db.example.com")
 
 
 def of_key(key: ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey, named: x509.GeneralName = SERVER) -> Given:
-    """A certificate for another kind of key, or of name, than ours."""
+    """Return a certificate for another kind of key, or of name, than ours."""
     form = (serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
     authority = x509.load_pem_x509_certificate(AUTHORITY[0].encode())
     signer = serialization.load_pem_private_key(AUTHORITY[1].encode(), password=None)

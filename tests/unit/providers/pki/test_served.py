@@ -52,7 +52,7 @@ def serve() -> Iterator[Serve]:
 
 
 def context(directory: Path, ends: datetime) -> ssl.SSLContext:
-    """A server that requires client certificates, as etcd and Consul do."""
+    """Return a server that requires client certificates, as etcd and Consul do."""
     root, key, begins = new_key(), new_key(), NOW - timedelta(days=900)
     authority = self_signed(root, "authority", begins=begins, ends=ends)
     names = Names(common_name="etcd-1", dns_names=("localhost",), addresses=(), usages=("server",))

@@ -18,7 +18,7 @@ STEPS = ("trust", "use", "forget")
 def deployed(
     monkeypatch: pytest.MonkeyPatch, before: dict[str, Any] | None, step: str = ""
 ) -> dict[str, Any]:
-    """The CA and one of its certificates after a deployment that requested this step."""
+    """Return the CA and one of its certificates after a deployment that requested this step."""
     monkeypatch.setenv(STEP_VARIABLE, step)
     ours, theirs = AuthorityProvider(), CertificateProvider()
     if before is None:

@@ -136,7 +136,7 @@ REFUSALS: dict[str, Exception] = {
 def order_record(
     order_id: int, guest: dict[str, Any] | None, clock: FakeClock, **more: Any
 ) -> dict[str, Any]:
-    """An order as getOrders shows it, billed for a guest."""
+    """Return an order as getOrders shows it, billed for a guest."""
     made = None if guest is None else {"guestId": guest["id"]}
     billing = {"id": 9, "cancellationDate": None, "provisionTransaction": made} if made else None
     item = {"hostName": "db-1", "domainName": "example.com", "billingItem": billing}
@@ -150,7 +150,7 @@ def order_record(
 
 
 def api_on(account: FakeAccount, doubt_seconds: float = 300.0) -> Api:
-    """A client of the fake account."""
+    """Return a client of the fake account."""
     return Api(
         call=account.call,
         order_call=account.call,
@@ -163,7 +163,7 @@ def api_on(account: FakeAccount, doubt_seconds: float = 300.0) -> Api:
 
 
 def declared(**more: Any) -> GuestInputs:
-    """A valid declaration."""
+    """Return a valid declaration."""
     base: dict[str, Any] = {
         "endpoint": "https://api.example.com/xmlrpc/v3.1",
         "hostname": "db-1",

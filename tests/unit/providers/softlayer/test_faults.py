@@ -18,7 +18,7 @@ ENDPOINT = "https://api.example.com/xmlrpc/v3.1"
 
 
 def never_connected() -> TransportError:
-    """What the client raises for a refused connection, with its chain of causes."""
+    """Return what the client raises for a refused connection, with its chain of causes."""
     try:
         try:
             raise requests.ConnectionError(NewConnectionError(None, "Connection refused"))  # type: ignore[arg-type]

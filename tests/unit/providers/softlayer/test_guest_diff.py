@@ -20,7 +20,7 @@ PROVIDER = VirtualGuestProvider()
 
 @pytest.fixture(autouse=True)
 def verified(monkeypatch: pytest.MonkeyPatch) -> list[dict[str, Any]]:
-    """The orders that were verified; the fake cloud accepts them all."""
+    """Return the orders that were verified; the fake cloud accepts them all."""
     asked: list[dict[str, Any]] = []
     monkeypatch.setattr(guest_provider, "ensure_orderable", lambda _cloud, props: asked.append(dict(props)))
     return asked

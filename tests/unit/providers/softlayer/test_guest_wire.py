@@ -24,7 +24,7 @@ RECLAIM = {"transactionStatus": {"name": "RECLAIM_WAIT"}}
 
 
 def live(inputs: GuestInputs) -> dict[str, Any]:
-    """The guest that the template orders, as the API shows it."""
+    """Return the guest that the template orders, as the API shows it."""
     template = create_template(inputs)
     order = complete_order({"virtualGuests": [{"hostname": inputs.hostname}]}, inputs)
     speed = template["networkComponents"][0]["maxSpeed"]

@@ -27,7 +27,7 @@ class FakeSharedClock(FakeClock):
 
 
 def busiest_second(moments: list[float]) -> int:
-    """The most requests that went out within any one second."""
+    """Return the most requests that went out within any one second."""
     return max(sum(begin <= each < begin + 1 for each in moments) for begin in moments)
 
 

@@ -34,7 +34,7 @@ def test_a_refresh_lists_all_servers_once_however_long_that_takes(seconds: int) 
 
 
 def judged(account: FakeAccount, maximum: int, monkeypatch: pytest.MonkeyPatch) -> str | None:
-    """The guard's refusal, if any, of one order with a fallback datacenter."""
+    """Return the guard's refusal, if any, of one order with a fallback datacenter."""
     monkeypatch.setattr(budget, "connect", lambda *_: api_on(account))
     order = declared(fallback_datacenters=("sao01",)).to_props()
     return budget.too_dear(CLOUD, {"maximum": maximum, "preview": False}, [order], Moves())

@@ -20,7 +20,7 @@ PROPS = {
 
 @pytest.fixture
 def answers(monkeypatch: pytest.MonkeyPatch) -> list[Any]:
-    """The API's next response: a result, or an exception."""
+    """Return the API's next response: a result, or an exception."""
     script: list[Any] = []
     account = FakeAccount(FakeClock())
 

@@ -13,7 +13,7 @@ _SECOND = {"id": 82, "categoryCode": "guest_disk1"}
 
 
 def offered(number: int, description: str, group: int | None = None) -> dict[str, Any]:
-    """A second disk of 100 GB."""
+    """Return a second disk of 100 GB."""
     item = {"capacity": "100", "description": description, "units": "GB"}
     return {"id": number, "locationGroupId": group, "categories": [_SECOND], "item": item}
 

@@ -40,7 +40,7 @@ class Limited:
 
 @pytest.fixture
 def limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Limited]:
-    """A server with a tunnel. `date` is frozen, so the starter's pause never ends by itself."""
+    """Yield a server with a tunnel. `date` is frozen, so the starter's pause never ends by itself."""
     (tmp_path / "date").write_text("#!/bin/sh\necho 120\n")
     (tmp_path / "date").chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")

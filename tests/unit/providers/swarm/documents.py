@@ -22,7 +22,7 @@ PORTS = [{"Protocol": "tcp", "TargetPort": 3306, "PublishedPort": 3306, "Publish
 
 
 def service(update: str = "", *, replicas: int = 1, **template: Any) -> dict[str, Any]:
-    """A service; `template` changes its task template."""
+    """Return a service; `template` changes its task template."""
     document: dict[str, Any] = {
         "ID": "service1",
         "Spec": {
@@ -40,7 +40,7 @@ def service(update: str = "", *, replicas: int = 1, **template: Any) -> dict[str
 def task(
     name: str = "task1", state: str = "running", made: str = "2026-01-01T00:00:01Z", **spec: Any
 ) -> dict[str, Any]:
-    """A task of that service; `spec` changes the task's own spec."""
+    """Return a task of that service; `spec` changes the task's own spec."""
     made_by = {**copy.deepcopy(TEMPLATE), **spec}
     del made_by["Runtime"]
     return {
@@ -58,7 +58,7 @@ def task(
 
 
 def output(document: dict[str, Any], *tasks: dict[str, Any]) -> str:
-    """The output of both commands, concatenated."""
+    """Return the output of both commands, concatenated."""
     return (
         json.dumps([document], indent=4) + "\n" + (json.dumps(list(tasks), indent=4) + "\n" if tasks else "")
     )
@@ -67,7 +67,7 @@ def output(document: dict[str, Any], *tasks: dict[str, Any]) -> str:
 def ended(
     name: str, error: str = "task: non-zero exit (1)", state: str = "failed", **spec: Any
 ) -> dict[str, Any]:
-    """A task that exited on its own, and that the swarm has shut down."""
+    """Return a task that exited on its own, and that the swarm has shut down."""
     document = task(name, state, **spec) | {"DesiredState": "shutdown"}
     document["Status"]["Err"] = error
     return document

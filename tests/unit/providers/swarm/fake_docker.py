@@ -37,7 +37,7 @@ def installed(monkeypatch: pytest.MonkeyPatch) -> FakeCloud:
 
 
 def ssh(server: FakeServer) -> dict[str, Any]:
-    """The `ssh` input that leads to a server."""
+    """Return the `ssh` input that leads to a server."""
     return {"host": server.host, "port": 22.0, "user": "root", "hostKey": "k k", "privateKey": "p"}
 
 

@@ -143,7 +143,7 @@ class FakeCloud:
         self._ids = itertools.count(1)
 
     def server(self, number: int, **state: Any) -> FakeServer:
-        """A new server at 10.140.0.<number>."""
+        """Return a new server at 10.140.0.<number>."""
         host = f"10.140.0.{number}"
         self.servers[host] = FakeServer(host=host, cloud=self, **state)
         return self.servers[host]
@@ -160,7 +160,7 @@ class FakeCloud:
         return node
 
     def made(self, managers: int, workers: int = 0) -> tuple[FakeSwarm, list[FakeServer]]:
-        """A swarm of db1, db2, ... at 10.140.0.1, .2, ..."""
+        """Return a swarm of db1, db2, ... at 10.140.0.1, .2, ..."""
         swarm = FakeSwarm(self.new_id("swarm"))
         servers = [self.server(number) for number in range(1, managers + workers + 1)]
         for number, server in enumerate(servers, start=1):
@@ -186,5 +186,5 @@ class FakeCloud:
             what()
 
     def commands(self, word: str) -> list[str]:
-        """The commands that contain a word, each as "<last number of the host>: <command>"."""
+        """Return the commands that contain a word, each as "<last number of the host>: <command>"."""
         return [f"{host.rsplit('.', 1)[1]}: {command}" for host, command in self.log if word in command]

@@ -18,7 +18,7 @@ def leave(server: FakeServer, managers: list[FakeServer], **more: Any) -> None:
 
 
 def changes_made(cloud: FakeCloud) -> list[str]:
-    """The changing commands in order, abbreviated, each with its server's number."""
+    """Return the changing commands in order, abbreviated, each with its server's number."""
     words = ("node update", "swarm leave", "node rm", "lock")
     steps = []
     for host, command in cloud.log:

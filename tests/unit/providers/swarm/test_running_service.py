@@ -97,7 +97,7 @@ def failure(**props: Any) -> str:
 
 
 def crashing(every: float, state: str = "running", **template: Any) -> Callable[[float], Completed]:
-    """A container that exits after `every` seconds in that state, and is restarted at once."""
+    """Return a container that exits after `every` seconds in that state, and is restarted at once."""
 
     def answer(now: float) -> Completed:
         died = int(now // every)

@@ -4,7 +4,7 @@ from typing import Any
 
 
 def declared(identities: str) -> dict[str, Any]:
-    """One server for each letter, which is its identity: changing the letter replaces the server."""
+    """Return one server for each letter, which is its identity: changing the letter replaces the server."""
     names = [f"db{number}" for number in range(1, len(identities) + 1)]
     return {
         "servers": [

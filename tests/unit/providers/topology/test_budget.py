@@ -13,7 +13,7 @@ DEAR = {"sao01": ".2", "tor01": ".05"}
 
 @pytest.fixture
 def account(monkeypatch: pytest.MonkeyPatch) -> FakeAccount:
-    """An account whose prices depend on the datacenter, and which verifies no order for `mon01`."""
+    """Return an account whose prices depend on the datacenter, and which verifies no order for `mon01`."""
     account = FakeAccount(FakeClock())
 
     def template(wanted: dict[str, Any]) -> dict[str, Any]:

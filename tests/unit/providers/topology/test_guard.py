@@ -19,7 +19,7 @@ class FakeStack:
         self.record: dict[str, Any] | None = None
 
     def refuses(self, identities: str) -> str | None:
-        """The refusal of a preview, if any."""
+        """Return the refusal of a preview, if any."""
         checked = TopologyGuardProvider().check(self.guard, self._inputs(identities))
         return checked.failures[0].reason if checked.failures else None
 

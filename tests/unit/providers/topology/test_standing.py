@@ -11,7 +11,7 @@ from tests.unit.providers.topology.declared import declared
 
 
 def recorded(*services: str, carrying: int = 1) -> dict[str, Any]:
-    """The inputs in the state after a deployment."""
+    """Return the inputs in the state after a deployment."""
     inputs = {
         "record": {"topology": declared("a" * len(services)), "attempt": "1"},
         **standing("n1", {name: f"id of {name}" for name in services}, dict.fromkeys(services, carrying)),

@@ -33,7 +33,7 @@ def topology(
 
 
 def kept(count: int, nodes: str, copies: int, moved: str = "") -> Topology:
-    """One Galera member and one manager on db9, and nodes that keep each record several times."""
+    """Return one Galera member and one manager on db9, and nodes that keep each record several times."""
     names = [f"db{number}" for number in ["9", *map(str, range(1, count + 1))]]
     servers = [
         {"name": name, "datacenter": "ams01", "identity": "new" if name[2:] in moved else "old"}

@@ -15,7 +15,7 @@ PROTOCOL = ROOT / "providers" / "aerospike" / "info_protocol.py"
 
 @contextmanager
 def loaded() -> Iterator[ModuleType]:
-    """The script as a module, while the block runs."""
+    """Yield the script as a module, while the block runs."""
     sys.path.insert(0, str(PROTOCOL.parent))
     writes = sys.dont_write_bytecode
     try:

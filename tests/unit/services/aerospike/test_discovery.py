@@ -201,7 +201,7 @@ def test_health_goes_by_the_age_of_the_last_round(
 
 @pytest.fixture
 def installed(tmp_path: Path) -> Iterator[Path]:
-    """The two files as they are mounted in the container, without access to the checkout."""
+    """Yield the two files as they are mounted in the container, without access to the checkout."""
     directory = tmp_path / "secrets"
     directory.mkdir()
     shutil.copy(SCRIPT, directory / "discovery")

@@ -308,7 +308,7 @@ class World:
 
 
 def config(volume: Path, member: str = "galera-1", **more: Any) -> Config:
-    """A Config with all its paths in one directory."""
+    """Return a Config with all its paths in one directory."""
     (volume / "spool").mkdir(exist_ok=True)
     (volume / ".galera-swarm").mkdir(exist_ok=True)
     places: dict[str, Any] = {"data_dir": volume, "spool": volume / "spool", "secrets_dir": volume / "spool"}

@@ -15,7 +15,7 @@ DAY = 86400
 
 
 def snapshot(identity: str, *tags: str, path: str = f"/{STREAM}", size: int = 5) -> dict[str, object]:
-    """One element of `restic snapshots --json`."""
+    """Return one element of `restic snapshots --json`."""
     time = "1970-01-01T00:10:00.123456789Z"
     return {
         "time": time,
@@ -27,7 +27,7 @@ def snapshot(identity: str, *tags: str, path: str = f"/{STREAM}", size: int = 5)
 
 
 def catalogue(text: str) -> Catalogue:
-    """A catalogue from one line per snapshot: its ID and its tags."""
+    """Return a catalogue from one line per snapshot: its ID and its tags."""
     return read_catalogue(json.dumps([snapshot(*line.split()) for line in text.splitlines()]))
 
 
@@ -56,12 +56,12 @@ def histories(draw: st.DrawFn) -> Catalogue:
 
 
 def event(kind: int, body: bytes = b"", time: int = 0, server: int = 1) -> bytes:
-    """A binary log event, with a checksum that the agent copies but does not read."""
+    """Return a binary log event, with a checksum that the agent copies but does not read."""
     return binlog.HEADER.pack(time, kind, server, binlog.HEADER.size + len(body) + 4) + body + b"crc!"
 
 
 def transaction(gtid: str, rows: bytes = b"rows", *, time: int = 0, is_ddl: bool = False) -> bytes:
-    """A transaction as a member logs it."""
+    """Return a transaction as a member logs it."""
     ((domain, server, number),) = parse_gtids(gtid)
     start = event(GTID, struct.pack("<QIB6x", number, domain, is_ddl), time, server)
     return start + (event(QUERY, rows) if is_ddl else event(23, rows) + event(binlog.XID, bytes(8)))
@@ -71,7 +71,7 @@ DESCRIPTION = binlog.MAGIC + event(binlog.FORMAT, b"format")
 
 
 def log(before: str, transactions: Iterable[bytes] = (), *, is_closed: bool = True) -> bytes:
-    """A file. before: the position at its start."""
+    """Return a file. before: the position at its start."""
     listed = parse_gtids(before)
     body = struct.pack("<I", len(listed)) + b"".join(struct.pack("<IIQ", *fields) for fields in listed)
     start = DESCRIPTION + event(binlog.GTID_LIST, body) + event(binlog.CHECKPOINT, b"log.000001")

@@ -14,7 +14,7 @@ MARK = b"<frame>"
 
 
 def chunk(size: int) -> bytes:
-    """A piece of a file, or for size 0 its end."""
+    """Return a piece of a file, or for size 0 its end."""
     head = b"XBSTCK01\0" + (b"P" if size else b"E") + struct.pack("<I", 5) + b"t.ibd"
     return head + (struct.pack("<QQI", size, 0, 0) + bytes(size) if size else b"")
 

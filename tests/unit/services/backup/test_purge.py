@@ -13,7 +13,7 @@ from tests.unit.services.backup.test_archive import back_up, reach, rounds
 
 @pytest.fixture(autouse=True)
 def disk(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
-    """A nearly full disk, on which each log file takes 1 %."""
+    """Return a nearly full disk, on which each log file takes 1 %."""
     usage = SimpleNamespace(used=90, free=10)
     monkeypatch.setattr(purge, "shutil", SimpleNamespace(disk_usage=lambda _: usage))
     return usage

@@ -14,8 +14,9 @@ from tests.unit.services.backup.made import snapshot
 
 
 def source(directory: Path, clusters: str, wanted: str = "") -> Repository:
-    """A source repository with a fake restic, which records its arguments and lists one backup per
-    cluster."""
+    """Return a source repository with a fake restic, which records its arguments and lists one backup per
+    cluster.
+    """
     listed = [{**snapshot(name, "full", "at=5"), "hostname": name} for name in clusters.split()]
     restic = directory / "restic"
     restic.write_text(f"#!/bin/sh\necho \"$@\" >>{directory}/calls\necho '{json.dumps(listed)}'\n")

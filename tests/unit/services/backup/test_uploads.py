@@ -25,7 +25,10 @@ DAY = 86400
 
 
 def listed(history: str) -> Catalogue:
-    """A backup for each word, which has its volumes and may end in `@DAY`. IDs and days count from 1."""
+    """Return a backup for each word, which has its volumes and may end in `@DAY`.
+
+    IDs and days count from 1.
+    """
     snapshots = []
     for number, word in enumerate(history.split(), 1):
         volumes, _, day = word.partition("@")
@@ -109,7 +112,7 @@ def test_a_wrong_clock_or_a_full_repository_fails_the_backup(
 
 
 def archive(*names: str) -> bytes:
-    """Names that end in a slash are directories."""
+    """Return names that end in a slash are directories."""
     with tarfile.open(fileobj=(stream := io.BytesIO()), mode="w") as tar:
         for name in names:
             entry = tarfile.TarInfo(name)

@@ -72,7 +72,7 @@ def test_an_unknown_verb_is_refused_and_touches_nothing(resolv: Path) -> None:
 
 
 def started(root: Path, role: str, *, name_server: str = "10.0.80.11", recursors: str = "") -> list[str]:
-    """The command that the entrypoint ends in, its paths moved below `root`."""
+    """Return the command that the entrypoint ends in, its paths moved below `root`."""
     (root / "etc").mkdir()
     (root / "etc" / "resolv.conf").write_text(
         f"nameserver 10.141.0.11\nnameserver 127.0.0.53\nnameserver {name_server}\n"

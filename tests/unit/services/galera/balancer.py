@@ -8,7 +8,7 @@ from tests.unit.services.galera.tables import SERVICE
 
 
 def answer(shell: Shell, path: str, **notes: str) -> str:
-    """The health check's response, given a fresh cached SQL result."""
+    """Return the health check's response, given a fresh cached SQL result."""
     for name, text in ({"phase": "joining", "status": "synced yes u", "was_primary": "yes"} | notes).items():
         (shell.run_dir / name).write_text(f"{text}\n")
     serves = notes.get("serves", "yes Synced")

@@ -23,7 +23,7 @@ class Case:
 
 
 def crashed(member: str, seqno: int, **more: object) -> Answer:
-    """A member that crashed after the view of all three at seqno 10."""
+    """Return a member that crashed after the view of all three at seqno 10."""
     return Answer(member=member, seqno=seqno, view=ALL, view_seqno=10).but(**more)
 
 

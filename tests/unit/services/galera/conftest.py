@@ -22,5 +22,5 @@ def peers(tmp_path: Path) -> FakePeers:
 
 @pytest.fixture
 def shell(peers: FakePeers) -> Shell:
-    """One member, alone."""
+    """Return one member, alone."""
     return peers.member("galera-1", "10.0.0.1")
