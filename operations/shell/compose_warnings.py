@@ -1,0 +1,193 @@
+"""Warns of what a Compose file that was written for one machine does differently on this stack."""
+
+import os
+import re
+import shlex
+import subprocess
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from client.declared import read_declared
+from client.hosts import Host
+from client.stack import DeployedStack
+from components.host.firewall import PROGRAM_PATH
+from components.swarm_service import SERVER_LABEL
+from operations.errors import OperationError
+from providers.ssh import SshError
+from services.agent_common.masking import printable
+
+_SECONDS = 40
+#: Prints the firewall's values as deployed, and whether the kernel has IPVS or can load it.
+_SURVEY = (
+    f"grep -sE '^(public_address|public_ports|public_sources)=' {PROGRAM_PATH};"
+    " if [ -e /proc/net/ip_vs ] || modprobe -qn ip_vs; then echo ipvs=yes; else echo ipvs=no; fi"
+)
+#: Docker drops the address from a port, and reports that only in this warning.
+_IGNORED_ADDRESS = re.compile(r"ignoring IP-address \((\S+):(\d+)(?:-\d+)?:\d+")
+_PINNING = re.compile(r"\s*node\.(id|hostname|labels\.[^=!\s]+)\s*==")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Swarm:
+    """What the warnings need to know about the stack.
+
+    names: the DNS names of the stack's services.
+    public_ports: the TCP ports that the firewall opens; None if it does not close the others.
+    """
+
+    servers: Sequence[str]
+    names: frozenset[str]
+    public_ports: frozenset[int] | None
+    has_ipvs: bool
+
+
+def warn_of_compose_files(
+    words: Sequence[str],
+    environment: Mapping[str, str],
+    stack: DeployedStack,
+    manager: Host,
+    servers: list[str],
+) -> None:
+    """Prints the warnings for the arguments of `docker stack deploy`. It never stops the deployment."""
+    try:
+        compose, remarks = _parsed(compose_files(words), environment)
+        for text in warnings(compose, remarks, _survey(stack, manager, servers)):
+            print(f"warning: {printable(text)}", file=sys.stderr)
+    except (OperationError, SshError, subprocess.TimeoutExpired) as exc:
+        print(f"note: the Compose file was not checked for this stack: {exc}", file=sys.stderr)
+
+
+def compose_files(words: Sequence[str]) -> list[str]:
+    """The values of `-c` and `--compose-file`. Before the word `stack`, `-c` selects a context."""
+    files, rest = [], iter(words[words.index("stack") :])
+    for word in rest:
+        if found := re.fullmatch(r"(?:--compose-file(?:=|$)|-[dq]*c=?)(.*)", word, re.DOTALL):
+            files += (found[1] or next(rest, "")).split(",")
+    return files
+
+
+def _parsed(files: Sequence[str], environment: Mapping[str, str]) -> tuple[dict[str, Any], str]:
+    """The merged files and Docker's remarks about them. Raises OperationError."""
+    directory = Path(os.environ.get("GALERA_SWARM_STARTED_IN") or ".")
+    # What is read from a pipe here would be missing in the deployment.
+    if not files or any(file in ("-", "/dev/stdin") or not (directory / file).is_file() for file in files):
+        message = "`-c` does not name a regular file"
+        raise OperationError(message)
+    done = subprocess.run(
+        ["docker", "stack", "config", *(f"--compose-file={file}" for file in files)],
+        cwd=directory,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=_SECONDS,
+        check=False,
+    )
+    if done.returncode:
+        message = "`docker stack config` failed; the file is invalid, or the client is older than Docker 23"
+        raise OperationError(message)
+    return yaml.load(done.stdout, yaml.BaseLoader), done.stderr  # noqa: S506 -- it makes only strings
+
+
+def _survey(stack: DeployedStack, manager: Host, servers: Sequence[str]) -> Swarm:
+    """The manager stands for all servers. Raises OperationError or SshError."""
+    declared = read_declared(stack)
+    done = manager.run(_SURVEY, stdin="", timeout_seconds=_SECONDS)
+    values = dict(word.partition("=")[::2] for word in shlex.split(done.stdout))
+    if declared.failure or "ipvs" not in values:
+        raise OperationError(declared.failure or f"{manager.name} did not answer")
+    opened = f"{values.get('public_ports', '')} {values.get('public_sources', '')}".split()
+    ports = frozenset(int(entry.partition(":")[0]) for entry in opened)
+    aliases = (
+        alias
+        for definition in declared.definitions.values()
+        for network in (definition.get("taskSpec") or {}).get("networksAdvanceds") or ()
+        for alias in network.get("aliases") or ()
+    )
+    return Swarm(
+        servers=servers,
+        names=frozenset((*declared.services, *aliases)),
+        public_ports=ports if values.get("public_address") else None,
+        has_ipvs=values["ipvs"] == "yes",
+    )
+
+
+def warnings(compose: Mapping[str, Any], remarks: str, swarm: Swarm) -> Iterator[str]:
+    """compose, remarks: the output of `docker stack config`, with every value as text, and its stderr."""
+    meant_private = {port: address for address, port in _IGNORED_ADDRESS.findall(remarks)}
+    for name, service in (compose.get("services") or {}).items():
+        for text in (
+            *_unplaced_volumes(service, compose.get("volumes") or {}, swarm),
+            *_taken_names(name, service, compose.get("networks") or {}, swarm),
+            *_misleading_ports(service, meant_private, swarm),
+            *_needs_of_ipvs(service, swarm),
+        ):
+            yield f"service {name}: {text}"
+
+
+def _unplaced_volumes(service: Mapping[str, Any], volumes: Mapping[str, Any], swarm: Swarm) -> Iterator[str]:
+    deploy = service.get("deploy") or {}
+    constraints = (deploy.get("placement") or {}).get("constraints") or ()
+    if len(swarm.servers) == 1 or deploy.get("mode") == "global" or any(map(_PINNING.match, constraints)):
+        return
+    for mount in service.get("volumes") or ():
+        volume = volumes.get(mount.get("source")) or {}
+        is_local = volume.get("driver", "local") == "local" and not volume.get("driver_opts")
+        if mount["type"] == "volume" and mount.get("source") and is_local:
+            yield (
+                f"each server has its own volume {mount['source']}, so the service finds it empty when it"
+                " runs on another server. Give every service that uses it the same entry in"
+                f" deploy.placement.constraints: node.labels.{SERVER_LABEL}=={swarm.servers[0]}"
+            )
+
+
+def _taken_names(
+    name: str, service: Mapping[str, Any], networks: Mapping[str, Any], swarm: Swarm
+) -> Iterator[str]:
+    """A service can reach the stack's network only as an external one."""
+    for network, options in (service.get("networks") or {}).items():
+        if (networks.get(network) or {}).get("external") == "true":
+            aliases = options.get("aliases") or () if isinstance(options, dict) else ()
+            for taken in sorted(swarm.names.intersection(map(str.lower, (name, *aliases)))):
+                yield (
+                    f"a service of galera-swarm is also called {taken}, and on the network {network} this one"
+                    " would get some of its connections. Choose another name."
+                )
+
+
+def _misleading_ports(
+    service: Mapping[str, Any], meant_private: Mapping[str, str], swarm: Swarm
+) -> Iterator[str]:
+    for port in service.get("ports") or ():
+        if not (number := port.get("published")):
+            continue
+        is_tcp = port.get("protocol", "tcp") == "tcp"
+        is_closed = swarm.public_ports is not None and not (is_tcp and int(number) in swarm.public_ports)
+        if number in meant_private:
+            reach = "the private network" if is_closed else "every address of the servers"
+            yield (
+                f"a swarm cannot bind port {number} to {meant_private[number]}, so it answers on {reach}."
+                " Remove the port if only other containers need it."
+            )
+        elif is_closed:
+            remedy = "To open it, add it to host.publicPorts." if is_tcp else "Only TCP ports can be opened."
+            yield f"the firewall closes port {number} on the public addresses. {remedy}"
+
+
+def _needs_of_ipvs(service: Mapping[str, Any], swarm: Swarm) -> Iterator[str]:
+    if swarm.has_ipvs:
+        return
+    if (service.get("deploy") or {}).get("endpoint_mode") != "dnsrr":
+        yield "the kernel lacks IPVS, so nothing answers at its name. Set deploy.endpoint_mode: dnsrr."
+    for port in service.get("ports") or ():
+        if port.get("mode") != "host":
+            published = f", published: {port['published']}" if port.get("published") else ""
+            yield (
+                "the kernel lacks IPVS, so an ingress port does not answer. Write it as"
+                f" {{target: {port['target']}{published}, mode: host}}."
+            )
