@@ -8,6 +8,8 @@ from settings.release_series import is_later
 
 #: Ports inside the container. The published ones are configurable.
 WRITER_PORT, READER_PORT, STATS_PORT, SITE_PORT = 6446, 6447, 8404, 8080
+#: The writer port's second number, for containers whose image has no setting for the port. Never published.
+USUAL_PORT = 3306
 #: The port on which each member reports whether it can serve clients.
 HEALTH_PORT = 9200
 #: Health check paths of a site replica: a page that needs the database, and a cheap static file.
@@ -214,6 +216,7 @@ def _writer(plan: BalancerPlan) -> str:
     return f"""\
 listen writer
     bind :{WRITER_PORT}
+    bind :{USUAL_PORT}
     timeout client-fin 100ms
 {rules}.if feature(LUA)
 {delay}    tcp-request content lua.await_writer

@@ -73,7 +73,7 @@ _COPY = " ".join(
 _MANAGED = " ".join(f"services/replication/replication_agent/{name}" for name in ("fence", "snapshot"))
 _COMPOSE = (
     "examples/mediawiki/ docs/tutorial/mediawiki.md sandbox/images/mediawiki/ sandbox/images/caddy/"
-    " operations/shell/docker.py operations/shell/compose_secrets.py operations/lifecycle/other_services.py"
+    " operations/shell/docker.py operations/shell/compose_ operations/lifecycle/other_services.py"
     " tests/e2e/wiki.py"
 )
 _ALERTS = "services/monitoring/alerts.yml"
@@ -231,7 +231,13 @@ MODULES = (
         17,
         f"{_members('supervision/ddl')} status/schema_change.py docs/how-to/schema-changes.md",
     ),
-    Module("galera_service/stall", 7, 19, _members("supervision/stall", "supervision/activity")),
+    Module(
+        "galera_service/stall",
+        8,
+        38,
+        _members("supervision/stall", "supervision/activity", "supervision/locks"),
+    ),
+    Module("galera_service/applications", 5, 39, _members("supervision/stall", "supervision/locks")),
     Module("galera_service/tls", 5, 12, _members("server/tls", "transfer/wsrep_sst")),
     Module(
         "galera_service/trial",

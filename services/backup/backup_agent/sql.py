@@ -13,6 +13,7 @@ from functools import partial
 from itertools import chain
 from pathlib import Path
 
+from services.agent_common.locks import IS_LOCKED
 from services.agent_common.login import AGENT_USER, EXTRA_PORT, SESSION, WRITER_ROLE, is_from_server, log_in
 
 from .config import Config
@@ -36,10 +37,11 @@ _BATCH = ("--connect-timeout=3", "--binary-mode", "--skip-reconnect", "-NB")
 _TLS_REFUSED = re.compile(r"^ERROR 2026 \(HY000\):.*[Cc]ertificate", re.MULTILINE)
 _ESCAPED = re.compile(r"\\(.)")
 _ESCAPES = {"n": "\n", "t": "\t", "0": "\0"}
-_STANDING = """SELECT @@wsrep_node_name, @@timestamp,
+#: A locked member counts as a donor (state 2), so that another member is archived and backed up.
+_STANDING = f"""SELECT @@wsrep_node_name, @@timestamp,
     MAX(IF(variable_name = 'WSREP_GCOMM_UUID', variable_value, '')),
-    MAX(IF(variable_name = 'WSREP_LOCAL_STATE', variable_value, 0)) FROM information_schema.global_status
-    WHERE variable_name IN ('WSREP_GCOMM_UUID', 'WSREP_LOCAL_STATE')"""
+    IF({IS_LOCKED}, 2, MAX(IF(variable_name = 'WSREP_LOCAL_STATE', variable_value, 0)))
+    FROM information_schema.global_status WHERE variable_name IN ('WSREP_GCOMM_UUID', 'WSREP_LOCAL_STATE')"""
 
 
 class SqlError(BackupError):

@@ -9,6 +9,8 @@ from dataclasses import dataclass
 
 from pymysql import MySQLError
 
+from services.agent_common.locks import IS_LOCKED
+
 from . import limits
 from .report import UsedUp
 from .sql import Connection, Login, on_each, rows
@@ -20,7 +22,7 @@ _DDL = re.compile("com_(alter|create|drop|grant|optimize|rename|repair|revoke|tr
 _DML = re.compile("com_(delete|insert|load|replace|update)")
 _STATUS = f"""SHOW GLOBAL STATUS
     WHERE Variable_name REGEXP '^(wsrep_|Com_[acdgilortu]|Handler_rollback|{limits.COUNTERS})'"""
-_VARIABLES = f"""SELECT @@wsrep_node_name, VERSION(), CASE
+_VARIABLES = f"""SELECT @@wsrep_node_name, VERSION(), {IS_LOCKED}, CASE
     WHEN @@wsrep_reject_queries <> 'NONE' THEN 'wsrep_reject_queries'
     WHEN @@read_only NOT IN ('0', 'OFF') THEN 'read_only' ELSE '' END, {limits.VARIABLES}"""
 _SESSIONS = """SELECT id, user = 'system user', COALESCE(db, ''), time, COALESCE(state, ''),
@@ -107,7 +109,7 @@ class Sampler:
         if status.get("wsrep_cluster_status") != "Primary" or status.get("wsrep_ready") != "ON":
             return None
         self._peers.update(re.findall(r"\d+\.\d+\.\d+\.\d+", status["wsrep_incoming_addresses"]))
-        ((name, version, refuses, *allowed),) = rows(session, _VARIABLES)
+        ((name, version, is_locked, refuses, *allowed),) = rows(session, _VARIABLES)
         position = int(status["wsrep_last_committed"])
         is_slow = position - self._positions.get(name, position) <= FEW_COMMITS
         self._positions[name] = position
@@ -116,7 +118,7 @@ class Sampler:
             address=address,
             at=time.monotonic(),
             version=version.partition("-")[0],
-            is_synced=status["wsrep_local_state"] == "4",
+            is_synced=status["wsrep_local_state"] == "4" and not is_locked,
             cluster_size=int(status["wsrep_cluster_size"]),
             position=position,
             queued=int(status["wsrep_local_recv_queue"]),

@@ -71,7 +71,7 @@ class WriteCheck:
     def _probe(self, now: Sample, is_due: bool) -> None:
         probe = self._probes.get(now.name)
         has_rested = probe and probe.has_committed and now.at - probe.since >= BLOCKED_SECONDS / 3
-        if has_rested or not now.is_synced:  # a backup or an SST may pause a member that is desynced
+        if has_rested or not now.is_synced:  # a backup, an SST or a dump may pause such a member
             self._probes.pop(now.name, None)
             probe = None
         if probe is None and is_due and now.is_synced:

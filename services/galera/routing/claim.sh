@@ -72,6 +72,7 @@ resign() { # for a member that is not Synced and Primary, or that no load balanc
 # Reads, as files in $run_dir:
 #   serves (serves_file)      the cached health result: yes, spare, behind or no (poll.sh)
 #   stalled                   the best HTTP status that a stalled member may return, and the cause (stall.sh)
+#   locked                    is not empty while a client's lock stalls the writer (locks.sh)
 #   draining (drain_file)     handing-over or leaving, while the member prepares to stop (leaving.sh)
 # Reads and writes, as files in $run_dir:
 #   writer (claim_file)       exists while this member is the writer
@@ -98,6 +99,7 @@ _rule_yield_if_unable() {
     { read -r _ serves _ <"$serves_file"; } 2>/dev/null
     read_note "$run_dir/stalled" 200
     stall_status=$result
+    if writes_wait_for_lock; then stall_status=200; fi
     read_note "$drain_file"
     drain=$result
     if [[ $serves == no || $serves == behind || $stall_status != 200* || $drain == leaving ]]; then

@@ -167,9 +167,10 @@ note_service() {
     local -A is=()
     look_at_service
     if ((${#is[@]})); then late=0; else late=$((${late-0} + 1)); fi
-    # A donor asks for no flow control, so nothing limits its queue.
-    if [[ ${is[wsrep_local_state]-} == 2 ]] && ((${is[wsrep_local_recv_queue]:-0} > most_queued)); then
-        queued=$((${queued-0} + 1))
+    # A donor asks for no flow control, so nothing limits its queue. Nor does a member that was locked (locks.sh).
+    if [[ ${is[wsrep_local_state]-} == 2 || -e $run_dir/relaxed ]] && ((${is[wsrep_local_recv_queue]:-0} > most_queued)); then
+        # A writer that stands still may be locked by a dump, so stall.sh decides about it.
+        [[ -e $claim_file && ${is[wsrep_last_committed]-} == "${position-}" ]] || queued=$((${queued-0} + 1))
     elif ((!late)); then
         queued=0
     fi

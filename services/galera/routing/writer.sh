@@ -45,6 +45,10 @@ juniors() { by_seniority "$(view_now)" | sed "0,/^$GALERA_MEMBER /d"; }
 
 others() { by_seniority "$(view_now)" | sed "/^$GALERA_MEMBER /d"; }
 
+# A writer that a client has locked keeps its role, since a handover would close that client's session. Writes
+# wait for the lock, as on a single server.
+writes_wait_for_lock() { [[ -e $claim_file && -s $run_dir/locked ]]; }
+
 # Prints the HTTP status from another member's port 9200; 000 if the connection fails; nothing if the
 # connection is accepted but no answer arrives.
 status_of() { # ADDRESS PATH

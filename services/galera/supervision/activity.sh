@@ -38,24 +38,33 @@ is_out_of_space() { [[ -n $(room_left 1024) ]]; }
 #   threads    the kernel's ids of those threads, if the server reports them; if empty, all threads are sampled
 #   now        the seqno of the last commit, which stands_still compares with position, the seqno at the start
 #   desynced   not empty if wsrep_local_state is 2 (Donor/Desynced), as during a backup or an SST
-# While flow is mute, the status is not queried, so now and desynced keep their values.
+#   waiting    the length of the receive queue
+#   commits    not empty if a client's write is under way, and does not wait for a table's lock
+#   since_dump the samples since a query of mariadb-dump or mydumper was seen
+# While flow is mute, the status is not queried, so now, desynced and waiting keep their values.
 find_threads() { # 1 if the server was too slow
     local id user command seconds state statement answered=""
     local asked="SHOW PROCESSLIST; SELECT 'thread', CONCAT(id, ':', tid) FROM information_schema.processlist"
     local -A counts=()
-    cause=stalled threads=""
-    [[ $flow == mute ]] || asked+="; SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_last_committed', 'wsrep_local_state')"
+    cause=stalled threads="" commits="" since_dump=$((${since_dump:-0} + 1))
+    [[ $flow == mute ]] || asked+="; SHOW GLOBAL STATUS
+        WHERE Variable_name IN ('wsrep_last_committed', 'wsrep_local_state', 'wsrep_local_recv_queue')"
     while IFS=$'\x1f' read -r id user _ _ command seconds state statement _; do
         case $id in
         thread) [[ -z ${counts[${user%:*}]-} ]] || threads+=" ${user#*:}" ;;
         wsrep_last_committed) now=$user answered=yes ;;
         wsrep_local_state) desynced=${user//[!2]/} ;;
+        wsrep_local_recv_queue) waiting=$user ;;
         esac
         [[ $id =~ ^[0-9]+$ ]] || continue
+        [[ $statement != 'SELECT /*!40001 SQL_NO_CACHE */'* ]] || since_dump=0
         if [[ $user != 'system user' && $command != Killed && $state != Roll* ]]; then
             [[ $command != Sleep && $seconds != 0 && ! ${statement^^} =~ $only_reads ]] || continue
         fi
         counts[$id]=yes
+        if [[ $user != @(system user|galera_swarm_agent) && $command == @(Query|Execute|Killed) ]]; then
+            [[ $state == @(Waiting for *lock|Waiting for *flush|User *) ]] || commits=yes
+        fi
         [[ $state == Waiting* || ! ${statement^^} =~ $changes_schema ]] || alters=yes
         case $user:$state in
         *'free space'* | *'disk space'*) cause=disk-full ;;

@@ -2,7 +2,7 @@
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # A server that stops applying stays Synced: Galera has no timeout for an applier. Its readers get old rows, and once its
 # receive queue is full, flow control pauses every write in the cluster. A full disk does that (the binary log waits for space
-# inside the commit order), and so do LOCK TABLES on a reader and a disk that hangs.
+# inside the commit order), and so do a disk that hangs and a client's lock, which locks.sh tolerates where it can.
 #
 # A member is stalled when its position stands still, a peer is ahead of it, and nothing works on the next transaction. The
 # last condition (activity.sh) spares a long ALTER, a large transaction, a starved CPU and a slow disk, however long they take.
@@ -11,12 +11,15 @@
 # $run_dir/stalled   STATUS CAUSE                 STATUS: the best HTTP status that port 9200 may return
 # $run_dir/in_step   the backlog value at which nothing was waiting to be applied
 
+# shellcheck source=services/galera/supervision/locks.sh
+. "${BASH_SOURCE[0]%/*}/locks.sh"
+
 : "${stall_pace:=0.6}"
 # Thresholds in consecutive idle samples. They are counted, not timed, so that a busy or frozen machine stretches
 # them.
 readonly samples_to_leave_pool=$((2 + ${GALERA_EXTRA_STALL_SAMPLES:-0}))
 readonly samples_to_end_sessions=$((samples_to_leave_pool + 3)) samples_to_restart=$((samples_to_leave_pool + 5))
-# Grace for a member that pauses no peer; longer if its applier waits for a lock, which a dump may soon release.
+# Grace for a member that pauses no peer; longer if its applier waits for a lock, which may soon be released.
 readonly samples_while_harmless=25 samples_behind_lock=90
 
 # ---- at each poll; starts no process while transactions are applied or none arrive ------------------------------------------
@@ -36,6 +39,11 @@ note_progress() { # removes its values from the array `is`; keeps position and s
         return 0
     fi
     [[ $position == "$before" || ! -e $run_dir/stalled ]] || rm -f "$run_dir/stalled"
+    if [[ -e $run_dir/relaxed && $flow != mute ]] && ((${is[wsrep_local_recv_queue]:-0} < 10)) && ! is_at_work "${examiner-}" &&
+        [[ $position != "$before" || -z $waited ]]; then
+        restore_flow_control &
+        examiner=$!
+    fi
     unset 'is[wsrep_'{last_committed,received,replicated,local_recv_queue,flow_control_active,flow_control_requested}']'
     printf '%s %s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$position" "$flow" "$backlog" 1<>"$run_dir/progress"
     read_note "$run_dir/in_step"
@@ -62,10 +70,14 @@ doubt_backlog() { ! is_out_of_space || rm -f "$run_dir/in_step"; }
 examine_stall() { # POSITION
     local lock at flow backlog idle=0 cause="" status="" disk_before="" threads="" position=$1 now=$1 desynced=""
     local ahead="" able=0 paused=0 leaving=0 heard=0 peers=0
+    local commits="" waiting=0 since_dump=$samples_behind_lock lock_turns=0 deserted=0 has_cut=""
+    local was_writer=""
+    [[ ! -e $claim_file ]] || was_writer=yes
     local -A ran=() switched=() was_runnable=()
     exec {lock}>"$run_dir/stall.lock" && take_lock "$lock" now && stands_still || return 0
     [[ $flow != mute ]] || pauses_all_others || { pause 1 && return; }
     sample_work # the baseline for the next sample
+    relax_flow_control
     while pause "$stall_pace" && stands_still; do
         sample_work
         case $? in
@@ -74,6 +86,7 @@ examine_stall() { # POSITION
         *) continue ;;
         esac
         stands_still || break
+        relax_flow_control
         if ((idle)); then
             judge_stall || break
         else
@@ -107,6 +120,8 @@ judge_stall() { # 1 when there is nothing more to examine
     ((idle >= samples_to_leave_pool)) || return 0
     if [[ -z $was_behind ]]; then
         [[ $cause != disk-full ]] || note_stall 200 # its rows are as recent as any peer's
+    elif tolerate_lock; then
+        return 0
     elif [[ -n $desynced && $flow != pausing ]]; then # backup or SST: it pauses no peer, so sessions stay
         [[ $cause == disk-full ]] || cause=paused
         note_stall 404
@@ -181,7 +196,8 @@ stall_text() {
     esac
 }
 
-note_stall() { # STATUS
+note_stall() { # STATUS [tolerated]
+    [[ -n ${2-} || ! -e $run_dir/locked ]] || rm -f "$run_dir/locked"
     [[ $status != "$1 $cause" ]] || return 0
     status="$1 $cause"
     note "$run_dir/stalled" "$status"
@@ -191,7 +207,7 @@ note_stall() { # STATUS
 end_stall() {
     [[ -n $status ]] || return 0
     status=""
-    rm -f "$run_dir/stalled"
+    rm -f "$run_dir"/{stalled,locked}
     runs_in_component || return 0
     clear_reason
     report applying "This member applies transactions again"
@@ -203,13 +219,6 @@ note_incident() { # WHAT_IS_DONE
     TZ=UTC printf -v text '%(%F %T)T UTC: %s. It had stopped applying transactions because %s' -1 "$1" "$(stall_text)"
     note "$run_dir/incident" "$text [v1 $cause]"
     set_reason "$cause" "$text"
-}
-
-# The server does not show who holds the lock. Closing all sessions costs less than the restart that would follow.
-end_lock_holders() {
-    note_incident "Closed this member's client sessions to unblock the cluster"
-    as_supervisor "$(as_supervisor 'SHOW PROCESSLIST' |
-        awk -F '\t' '$2 !~ /^(system user|event_scheduler|galera_swarm_monitor)$/ { print "KILL CONNECTION " $1 ";" }') DO 0"
 }
 
 # A server stuck inside the commit order cannot shut down, so it is killed; its commits are in the redo log, and IST
@@ -241,11 +250,14 @@ give_up_weight() {
     return 1
 }
 
-set_weight() { # NUMBER. With the plugin wsrep_provider loaded, each option of Galera is a variable of its own.
-    local client login=$run_dir/weight.cnf one failed=1
+set_weight() { set_provider_option pc.weight "$1"; } # NUMBER
+
+# With the plugin wsrep_provider loaded, each option of Galera is a variable of its own.
+set_provider_option() { # NAME VALUE [STATEMENT to run afterwards]
+    local client login=$run_dir/provider.cnf assignment failed=1
     client=$(program mariadb mysql) && client_config "$login" root "$secrets_dir/galera_root_password" || return 1
-    for one in "wsrep_provider_options = 'pc.weight=$1'" "wsrep_provider_pc_weight = $1"; do
-        ! timeout 2 "$client" --defaults-file="$login" -e "SET GLOBAL $one" 2>/dev/null || { failed=0 && break; }
+    for assignment in "wsrep_provider_options = '$1=$2'" "wsrep_provider_${1//./_} = $2"; do
+        ! timeout 2 "$client" --defaults-file="$login" -e "SET GLOBAL $assignment; ${3-}" 2>/dev/null || { failed=0 && break; }
     done
     rm -f "$login"
     return "$failed"
@@ -256,7 +268,7 @@ set_weight() { # NUMBER. With the plugin wsrep_provider loaded, each option of G
 # A member that stalls after every join pauses the cluster each time. So from the second stall within ten minutes, it
 # backs off before it joins: 30 s, doubling up to 8 minutes.
 count_stall() {
-    rm -f "$run_dir"/{progress,in_step}
+    rm -f "$run_dir"/{progress,in_step,locked,relaxed}
     [[ -e $run_dir/left_stalled ]] || return 0
     rm -f "$run_dir/left_stalled"
     ((SECONDS - ${joins_from:-0} < 600)) || stalls=0

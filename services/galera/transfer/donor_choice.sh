@@ -62,14 +62,14 @@ _rule_exclude_newer_series() { # ANSWER OWN_SERIES
 #   free-same    no donor now, and of the joiner's series
 #   free-older   no donor now, but its data may need an upgrade
 #   busy         the donor of another joiner; Galera waits for it
-#   desynced     in the donor state without a joiner; not waited for, since that may last forever
+#   desynced     in the donor state without a joiner, or locked by a client; not waited for, since that may last forever
 _rule_rank_donor() { # ANSWER OWN_SERIES
     local answer=$1 own_series=$2 its_joiner its_series
     read_field "$answer" gives
     its_joiner=${result:--}
     read_field "$answer" line
     its_series=${result:--}
-    if [[ $its_joiner == nothing ]]; then
+    if [[ $its_joiner == nothing || $answer == *' stalled=stalled-lock'* ]]; then
         result=desynced
     elif [[ $its_joiner != - ]]; then
         result=busy

@@ -4,7 +4,8 @@ import csv
 import re
 import time
 import urllib.request
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -124,8 +125,27 @@ class Balancers:
 
     def statistics(self) -> str:
         """The first one's `show stat`."""
-        ask = "exec 3<>/dev/tcp/127.0.0.1/9999 && echo 'show stat' >&3 && cat <&3"
+        return self._command("show stat")
+
+    def _command(self, text: str) -> str:
+        ask = f"exec 3<>/dev/tcp/127.0.0.1/9999 && echo '{text}' >&3 && cat <&3"
         return docker("exec", self.name(1), "bash", "-c", ask, check=False)
+
+    @contextmanager
+    def only_reader(self, number: int) -> Iterator[None]:
+        """Meanwhile the first load balancer's reader port sends new connections to that member alone."""
+        address = self.members.address(number)
+        eventually("the reader", lambda: self.servers("reader").get(address, False))
+        others = [
+            row["svname"]
+            for row in csv.DictReader(self.statistics().removeprefix("# ").splitlines())
+            if row["pxname"] == "reader" and row["addr"] and not row["addr"].startswith(f"{address}:")
+        ]
+        self._command(";".join(f"set weight reader/{name} 0" for name in others))
+        try:
+            yield
+        finally:
+            self._command(";".join(f"set weight reader/{name} 1" for name in others))
 
     def servers(self, backend: str) -> dict[str, bool]:
         """The addresses in a backend of the first one, and whether each has passed its health check."""

@@ -36,6 +36,12 @@ def fill(members: Members, *numbers: int) -> None:
         docker("exec", f"{members.name(n)}-keeper", "bash", "-c", script, check=False)
 
 
+def leave_free(members: Members, n: int, megabytes: int) -> None:
+    free = "$(df -m --output=avail /var/lib/mysql | tail -n 1)"
+    script = f"mkdir -p $(dirname {FILLER}); fallocate -l $(({free} - {megabytes}))M {FILLER}"
+    docker("exec", f"{members.name(n)}-keeper", "bash", "-c", script)
+
+
 def make_room(members: Members, *numbers: int) -> None:
     for n in numbers:
         docker("exec", f"{members.name(n)}-keeper", "rm", "-f", FILLER)

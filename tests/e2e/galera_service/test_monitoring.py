@@ -141,7 +141,7 @@ def a_locked_table(members: Members) -> Iterator[None]:
         with members.connection(3, 600) as made, made.cursor() as cursor:
             while not over.wait(0.03):
                 cursor.execute("LOCK TABLES shop.orders WRITE")
-                over.wait(1)
+                over.wait(0.4)  # a member that notices a longer lock lifts its flow control
                 cursor.execute("UNLOCK TABLES")
 
     with ThreadPoolExecutor(2) as pool:

@@ -11,11 +11,13 @@ import pymysql
 import pytest
 from pymysql.constants import COMMAND
 
+from operations.drill.ledger import is_alive
 from providers.galera.reports import parse_report
+from services.agent_common.locks import IS_LOCKED
 from settings.model.backup import Backup
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually
-from tests.e2e.galera_service.small_disks import fill, make_room, small_disks
+from tests.e2e.galera_service.small_disks import fill, leave_free, make_room, small_disks
 from tests.e2e.galera_service.stalls import frozen_appliers, health
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
@@ -128,12 +130,30 @@ def test_a_table_that_cannot_grow_on_a_full_disk(members: Members) -> None:
     members.inside(3, f"rm -r {NOTES}/voted-out")
 
 
-def test_a_table_lock_ends_the_session_and_not_the_server(members: Members) -> None:
+def test_a_table_lock_pauses_nobody_and_ends_only_at_a_limit(members: Members) -> None:
     """As mariadb-dump takes it without --single-transaction."""
-    with Ledger(members, (1,)) as ledger, members.connection(3) as session, untouched(members):
+    with Ledger(members, (1,)) as ledger, members.connection(3, 30) as session, untouched(members):
         session.cursor().execute("LOCK TABLES ledger.rows_ READ")
         await_relief(members, ledger, 3)
+        await_writes(ledger, int(BUSY_SECONDS * 12))
+        assert is_alive(session)
+        assert [members.sql(n, f"SELECT {IS_LOCKED}") for n in (1, 3)] == [((0,),), ((1,),)]
+        leave_free(members, 3, 50)
+        eventually("the session is closed", lambda: not is_alive(session), LIMIT_SECONDS)
     assert code(members, 3, INCIDENT_FILE) == "stalled-lock"
+    make_room(members, 3)
+    await_return(members, ledger)
+    eventually("flow control", lambda: members.sql(3, f"SELECT {IS_LOCKED}") == ((0,),))
+
+
+def test_a_deadlock_of_a_write_lock_and_an_applier_is_not_taken_for_a_dump(members: Members) -> None:
+    """The applier waits for the lock, and the commit of the lock's holder waits for the applier."""
+    with Ledger(members, (1,)) as ledger, members.connection(3, 300) as session:
+        session.cursor().execute("LOCK TABLES ledger.rows_ WRITE")
+        await_writes(ledger, 10)
+        with pytest.raises(pymysql.OperationalError, match="Lost connection"):
+            session.cursor().execute("INSERT INTO ledger.rows_ VALUES (UUID())")
+    assert code(members, 3, INCIDENT_FILE)
     await_return(members, ledger)
 
 

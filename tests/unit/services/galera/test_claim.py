@@ -101,6 +101,10 @@ _YIELDS = f"{_WRITER}; fake[old/]=200; turn 0"
 _RULES = {
     "1: it cannot serve": ('note "$serves_file" "1 no read only"; turn 0', "free"),
     "1: it stalls": (f'{_WRITER}; note "$run_dir/stalled" "404 lock"; turn 0', "reserved"),
+    "1: a client has locked it": (
+        f'{_WRITER}; echo yes >"$run_dir/locked"; note "$run_dir/stalled" "404 paused"; turn 0',
+        "writer",
+    ),
     "1: it stops": (f'{_WRITER}; note "$drain_file" leaving; turn 0', "reserved"),
     "1: its poll is being rewritten": (f'{_WRITER}; : >"$serves_file"; turn 0', "writer"),
     "2: an older member serves": ("fake[old/]=200; turn 0", "free"),

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from providers.galera.reports import parse_report
+from services.agent_common.locks import IS_LOCKED
 from tests.unit.services.galera.balancer import answer
 from tests.unit.services.galera.shell import FakePeers, Shell
 from tests.unit.services.galera.tables import UUID_A
@@ -19,15 +20,19 @@ read -ra left <<<"idle $samples"
 step=0
 pause() { [[ $1 != "$stall_pace" ]] || ((step + 1 < ${#left[@]} && ++step)); }
 sample_work() {
-    cause=${left[step]} desynced=${is_desynced-}
+    cause=${left[step]} desynced=${is_desynced-} commits=${is_committing-}
+    waiting=${queue-0} since_dump=${dump_seen-999}
     [[ $cause != late ]] || return 2
     [[ $cause == work ]]
 }
 read_progress() { at=10 flow=$own_flow backlog=3; }
 ask_all() { cat "$run_dir/peers"; }
-set_reason() { [[ $2 == *UTC:* ]] || echo "$step: $(noted "$run_dir/stalled")"; }
+set_reason() { [[ $2 == *UTC:* ]] || echo "$step: $(noted "$run_dir/stalled")$(tolerated)"; }
+tolerated() { [[ ! -e $run_dir/locked ]] || echo " tolerated"; }
 report() { :; }
-end_lock_holders() { echo "$step: sessions"; }
+end_lock_holders() { echo "$step: sessions${1:+ $1}"; }
+relax_flow_control() { :; }
+is_provider_paused() { [[ -n ${is_paused-} ]]; }
 set_weight() { [[ -z ${refuses-} ]] && echo "$step: weight $1"; }
 kill() { echo "$step: kill"; }
 examine_stall 10
@@ -65,8 +70,6 @@ RESTART = "2: 404 stalled, 7: 503 stalled, 7: kill"
         (HANGS, "free", [AHEAD, AHEAD], "2: 404 stalled, 7: 503 stalled"),
         (HANGS, "mute", [LEVEL, LEVEL], "1: 404 stalled, 4: 503 stalled, 4: kill"),
         (FULL, "free", [AHEAD, AHEAD], "2: 503 disk-full, 2: kill"),
-        (LOCKED, "pausing", [AHEAD, AHEAD], "2: 404 stalled-lock, 5: sessions"),
-        (LOCKED, "free", [AHEAD, AHEAD], "2: 404 stalled-lock"),
         (FULL, "pausing", [AHEAD], "2: 503 disk-full, 2: weight 0, 2: kill"),
         (FULL, "pausing", [AHEAD, STALLED], "2: 503 disk-full, 2: weight 0, 2: kill"),
         (FULL, "pausing", [AHEAD, AHEAD, AHEAD, ""], "2: 503 disk-full, 2: kill"),
@@ -140,6 +143,64 @@ def test_the_second_of_two_stalled_members_learns_from_a_peer_that_the_first_has
 
 def test_a_desynced_member_only_leaves_the_pool(member: Shell) -> None:
     assert examined(member, HANGS * 3, "free", AHEAD, AHEAD, is_desynced="2") == "2: 404 paused"
+
+
+GLOBAL_LOCK = {"is_desynced": "2", "is_paused": "yes"}
+TOLERATED = "2: 404 stalled-lock tolerated"
+
+
+@pytest.mark.parametrize(
+    ("flow", "others", "facts", "done"),
+    [
+        ("free", [AHEAD], {}, TOLERATED),
+        ("free", [AHEAD], GLOBAL_LOCK, "2: 404 paused tolerated"),
+        ("free", [AHEAD], {"is_committing": "yes", "dump_seen": "3"}, TOLERATED),
+        ("free", [AHEAD], {"is_committing": "yes"}, "2: 404 stalled-lock, 7: 503 stalled-lock"),
+        ("pausing", [AHEAD, AHEAD], {}, f"{TOLERATED}, 5: sessions, 6: sessions, 7: 503"),
+        ("free", [AHEAD], {"queue": "1000001"}, "2: sessions because over 1000000"),
+        ("free", [AHEAD], GLOBAL_LOCK | {"queue": "1000001"}, "2: sessions because over 1000000"),
+        ("free", ["applied=20 stalled=paused"], {}, f"{TOLERATED}, 17: sessions because no other"),
+    ],
+    ids=["table", "global", "dump", "deadlock", "flow control stays", "queue", "global queue", "no peer"],
+)
+def test_a_clients_lock_is_tolerated_up_to_its_limits(
+    member: Shell, flow: str, others: list[str], facts: dict[str, str], done: str
+) -> None:
+    found = examined(member, HANGS * 3 if "is_paused" in facts else LOCKED * 5, flow, *others, **facts)
+    assert found.startswith(done) if "sessions" in done else found == done
+    assert not (member.run_dir / "locked").exists()
+
+
+@pytest.mark.parametrize(("file", "text"), [("gives", "10.0.0.9"), ("draining", "handing-over")])
+def test_the_pause_of_a_transfer_or_backup_is_no_clients_lock(member: Shell, file: str, text: str) -> None:
+    (member.run_dir / file).write_text(f"{text}\n")
+    assert examined(member, HANGS, "free", AHEAD, **GLOBAL_LOCK) == "2: 404 paused"
+
+
+@pytest.mark.parametrize(
+    ("path", "notes", "status"),
+    [("/writer", {"writer": ""}, "200"), ("/writer", {}, "404"), ("/", {"writer": ""}, "404")],
+)
+def test_a_locked_writer_takes_writes_but_no_readers(
+    shell: Shell, path: str, notes: dict[str, str], status: str
+) -> None:
+    assert answer(shell, path, stalled="404 paused", locked="yes", **notes).startswith(status)
+
+
+@pytest.mark.parametrize(("before", "keeps"), [(': >"$claim_file"', "keeps"), (":", "")])
+def test_a_member_that_becomes_the_writer_while_it_is_locked_yields(
+    member: Shell, before: str, keeps: str
+) -> None:
+    claims = 'hear_peers() { : >"$claim_file"; ahead=p0 able=1; }'
+    prelude = (
+        f"{before}; {claims}; set_reason() {{ ! writes_wait_for_lock || echo keeps; }}; examine_stall 10"
+    )
+    script = EXAMINE.replace("examine_stall 10", prelude)
+    assert member.run(script, samples=LOCKED, own_flow="free") == keeps
+
+
+def test_the_agents_know_the_flow_control_of_a_locked_member(shell: Shell) -> None:
+    assert f"gcs.fc_limit = {shell.run('echo $relaxed_flow_limit')};" in IS_LOCKED
 
 
 def test_the_cause_of_a_restart_is_kept(member: Shell) -> None:

@@ -1,0 +1,99 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
+# Lets a client keep a read lock, as dumps do, although this member cannot apply transactions meanwhile. The member
+# queues them without pausing the cluster, takes no new readers, and remains the writer if it is.
+#
+# $run_dir/locked    exists while the stall is a client's lock that is tolerated; not empty if the writer may keep its role
+# $run_dir/relaxed   LIMIT THREADS: gcs.fc_limit and wsrep_slave_threads from before flow control was relaxed
+#
+# These functions share the locals of examine_stall (stall.sh), and keep there:
+#   was_writer   not empty if this member was the writer when it stopped; one that is locked must not become it
+#   since_dump   the samples since a dump's query was last seen
+#   lock_turns   the samples for which the lock has been tolerated
+#   deserted     the consecutive queries of the peers that found none that applies transactions
+#   has_cut      not empty once the sessions were closed at a limit
+
+readonly most_queued_behind_lock=1000000
+# Galera's gcs.fc_limit while a lock is held. It is higher than the limit above, which must be reached first.
+# The agents recognise such a member by this value (services/agent_common/locks.py).
+readonly relaxed_flow_limit=2000001
+
+# Decides about a stall that may be a client's lock. Returns 1 if the usual steps against a stall apply.
+tolerate_lock() {
+    local limit
+    [[ -z $has_cut ]] && is_clients_lock || return 1
+    [[ $cause == stalled-lock ]] || cause=paused
+    find_exceeded_limit
+    if [[ -n $limit ]]; then
+        has_cut=yes
+        end_lock_holders "because $limit"
+        return 0
+    fi
+    [[ -e $run_dir/locked ]] || printf %s "$was_writer" >"$run_dir/locked"
+    note_stall 404 tolerated
+    # If the lock turns out to be something else, the usual steps start from the first.
+    [[ $flow == pausing ]] || idle=$samples_to_leave_pool
+}
+
+is_clients_lock() {
+    if [[ $cause == stalled-lock ]]; then
+        # The poll needs a moment to see that flow control has ended. If it does not end, the lock cannot stay.
+        [[ $flow != pausing ]] || ((idle < samples_to_end_sessions)) || return 1
+        # A holder of a write lock that commits waits for the applier, which waits for the lock. The server does not
+        # show who holds a lock, so any waiting commit may be that deadlock, unless a dump explains the lock.
+        [[ -z $commits ]] || ((since_dump < samples_behind_lock))
+    else
+        # FLUSH TABLES WITH READ LOCK or BACKUP STAGE. Writes must not wait for our own backups and transfers.
+        [[ -n $desynced && $flow != pausing && $cause != disk-full && ! -e $drain_file ]] &&
+            [[ $(noted "$run_dir/gives" -) == - ]] &&
+            { [[ -e $run_dir/locked ]] || is_provider_paused; } # that reads the log, which may be truncated later
+    fi
+}
+
+# The queue is kept on the data disk, and a member must be left that can take the writes. The writer can keep its role
+# without the peers. They are queried only every few seconds, since that starts processes on each of them.
+find_exceeded_limit() { # sets limit to its description, or to nothing
+    limit=""
+    if [[ -z $was_writer ]] && ((lock_turns++ % 5 == 0)); then
+        hear_peers
+        if ((able)); then deserted=0; else ((++deserted)); fi
+    fi
+    if ((waiting > most_queued_behind_lock)); then
+        limit="over $most_queued_behind_lock transactions were queued"
+    elif [[ -n $(room_left) ]]; then
+        limit="less than 64 MiB were free on its disk"
+    elif ((deserted >= 4)); then
+        limit="no other member applied transactions"
+    fi
+}
+
+# The server does not show who holds the lock. Closing all sessions costs less than the restart that would follow.
+end_lock_holders() { # [REASON]
+    note_incident "Closed this member's client sessions ${1:-to unblock the cluster}"
+    as_supervisor "$(as_supervisor 'SHOW PROCESSLIST' |
+        awk -F '\t' '$2 !~ /^(system user|event_scheduler|galera_swarm_monitor)$/ { print "KILL CONNECTION " $1 ";" }') DO 0"
+}
+
+# ---- flow control -----------------------------------------------------------------------------------------------------------
+
+# Unlike a global read lock, a table lock does not desync the member, and wsrep_desync would wait behind the blocked
+# appliers. So the limit of the queue is raised instead. Galera ends a pause only when an applier takes a transaction
+# from the queue (gcs_recv in gcs.cpp), which takes one more applier.
+relax_flow_control() {
+    local limit threads
+    [[ $cause == stalled-lock && ! -e $run_dir/relaxed ]] || return 0
+    read -r limit threads < <(as_supervisor "SELECT REGEXP_SUBSTR(@@wsrep_provider_options, '(?<=gcs.fc_limit = )[0-9]+'),
+        @@wsrep_slave_threads" 2)
+    [[ "$limit $threads" =~ ^[0-9]+\ [0-9]+$ ]] || return 0
+    note "$run_dir/relaxed" "$limit $threads"
+    say "A session holds a table lock; queueing transactions without flow control"
+    set_flow_control "$relaxed_flow_limit" "$((threads + 1))" || restore_flow_control
+}
+
+# Called by the poll once the queue is short again. With a long queue, the old limit would pause the cluster.
+restore_flow_control() {
+    local limit threads
+    read -r limit threads <"$run_dir/relaxed" && set_flow_control "$limit" "$threads" && rm -f "$run_dir/relaxed"
+}
+
+set_flow_control() { set_provider_option gcs.fc_limit "$1" "SET GLOBAL wsrep_slave_threads = $2"; } # LIMIT THREADS
