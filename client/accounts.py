@@ -8,6 +8,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
+from client import variables
+from client.hosts import Host
 from client.members import QUERY_SECONDS, Answer, failure_of, in_member
 from providers.galera.accounts import POLICIES
 from providers.galera.grants import Grants, is_demoted, shown
@@ -82,6 +84,7 @@ class Inventory:
     all_privileges: frozenset[str] = frozenset()
     failure: str = ""
     declared: tuple[str, ...] = ()
+    changed_variables: tuple[variables.Changed, ...] = ()
 
     @property
     def own(self) -> tuple[Account, ...]:
@@ -132,7 +135,7 @@ def literal(name: str) -> str:
     return "@".join("`" + part.replace("`", "``") + "`" for part in name.rsplit("@", 1))
 
 
-def administer(session: Session, service: str, statements: str, *, before: str = "") -> Completed:
+def administer(session: Session | Host, service: str, statements: str, *, before: str = "") -> Completed:
     """Run SQL as root or the agents' account, on this member only. Raises SshError."""
     local = """SET NAMES utf8mb4; SET wsrep_sync_wait = 0; SET wsrep_on = OFF, sql_log_bin = OFF,
         slow_query_log = OFF, sql_mode = '', sql_quote_show_create = ON, sql_select_limit = 1000000000;"""
@@ -141,13 +144,14 @@ def administer(session: Session, service: str, statements: str, *, before: str =
     return in_member(session, service, script, seconds=QUERY_SECONDS)
 
 
-def take_inventory(session: Session, service: str, users: Collection[str] = ()) -> Inventory:
+def take_inventory(session: Session | Host, service: str, users: Collection[str] = ()) -> Inventory:
     """users: the declared accounts, whose grants are read too. Raises SshError."""
     own = (*OWN, _AGENT)
     names = [*dict.fromkeys([*(one.name for one in own), *users])]
     grants = "".join(_GRANTS.format(one.encode().hex(), n, literal(one)) for n, one in enumerate(names))
     logins = "; ".join(f"try_login {one.name.replace('@', ' ')} {one.secret}" for one in own)
-    done = administer(session, service, f"{_READ}{POLICIES};\nDELIMITER //\n{grants}", before=logins)
+    statements = f"{_READ}{variables.READ}{POLICIES};\nDELIMITER //\n{grants}"
+    done = administer(session, service, statements, before=f"{logins}; {variables.OPTIONS}")
     found: dict[str, dict[str, str]] = defaultdict(dict)
     granted: dict[str, list[str]] = defaultdict(list)
     account = ""
@@ -167,5 +171,6 @@ def take_inventory(session: Session, service: str, users: Collection[str] = ()) 
         declared=tuple(users),
         databases=found["database"],
         policies=tuple(found["policy"]),
+        changed_variables=variables.changed_variables(found["variable"], found["option"]),
         failure=failure_of(done).partition("\n")[0],
     )

@@ -126,5 +126,9 @@ def checks_json(report: Report | None) -> dict[str, Any] | None:
         "rowsNotCompared": report.rows.skipped,
         "overdue": report.overdue,
         "roles": report.roles,
+        "brokenDefiners": [
+            {"kind": broken.kind, "name": broken.name, "definer": broken.definer}
+            for broken in report.broken_definers
+        ],
         "limitsUsedUp": [asdict(one) for one in report.used_up],
     }

@@ -10,6 +10,7 @@ from client.declared import read_declared
 from client.outputs import Outputs
 from client.stack import DeployedStack
 from status import checks, consistency
+from status.applications import application_warnings
 from status.certificates import certificates
 from status.cluster import is_whole
 from status.costs import ask_costs
@@ -79,7 +80,8 @@ def collect(stack: DeployedStack) -> Report:
         outputs = stack.outputs()
         costs = pool.submit(lambda: ask_costs(_cloud(config.result()), outputs))
         now = diagnosed(outputs, ask_stack(outputs, read_declared(stack)))
-        now = dataclasses.replace(now, costs=costs.result())
+        warnings = (*now.upkeep, *application_warnings(now))
+        now = dataclasses.replace(now, costs=costs.result(), upkeep=warnings)
     if not isinstance(sections := config.result(), str):
         from status.upkeep import upkeep
 

@@ -6,6 +6,7 @@ and arguments are visible to every user of the server.
 
 import io
 import os
+import re
 import secrets
 import shlex
 import subprocess
@@ -18,9 +19,11 @@ from queue import Empty, Queue
 from threading import Thread
 from typing import IO
 
+from client.accounts import take_inventory
 from client.hosts import Host, hosts
 from client.members import Answer, Member, is_writer, members_of, query, query_all, writer_of
 from client.outputs import Outputs
+from client.variables import variable_warning
 from operations.errors import OperationError
 from operations.shell.local_client import InMember, local_client, run_local_client
 from operations.shell.script import Command, LocalLoad, Piece, Script, open_file
@@ -38,6 +41,8 @@ exec "$(program mariadb mysql)" --defaults-file=/dev/fd/9 --default-character-se
 """
 #: A script is known before the client starts if it is no longer than this, and arrives without such a pause.
 _KNOWN_BYTES, _KNOWN_SECONDS = 1 << 20, 0.5
+#: In lower case. A match inside a string only costs a query.
+_SETS_GLOBAL = re.compile(rb"(set|,)\s*(global\s|@@global\.)")
 _NO_FILES = (
     "This shell runs in the member's container, and cannot read files on this machine. For `source` and"
     " LOAD DATA LOCAL, install the `mariadb` client here, or use `galera-swarm sql -e`."
@@ -64,17 +69,32 @@ def _run_client(host: Host, chosen: Member, statement: str | None, given: Sequen
         return host.openssh(f"{require_container(chosen.service)}; {program}", terminal=terminal)
 
     options = ["--max-allowed-packet=1G", "--local-infile=1", *given]
+    batch = _Batch(in_member)
     if statement is not None:
-        return _Batch(in_member).run(io.BytesIO(os.fsencode(statement)), options)
-    if not is_interactive():
+        status = batch.run(io.BytesIO(os.fsencode(statement)), options)
+    elif not is_interactive():
         # Not sys.stdin, whose lock a thread that still reads it would hold at exit.
-        return _Batch(in_member).run(open(sys.stdin.fileno(), "rb", closefd=False), options)
-    options.append(f"--prompt={chosen.name} [\\d]> ")
+        status = batch.run(open(sys.stdin.fileno(), "rb", closefd=False), options)  # noqa: SIM115
+    else:
+        status = _run_shell(in_member, [*options, f"--prompt={chosen.name} [\\d]> "])
+    if batch.sets_global or (statement is None and is_interactive()):
+        _warn_of_variables(host, chosen)
+    return status
+
+
+def _run_shell(in_member: InMember, options: list[str]) -> int:
     if program := local_client():
         return run_local_client(program, in_member, options)
     print(_NO_FILES, file=sys.stderr)
     with in_member("bash", "-c", _CLIENT, "sql", *options, terminal=True) as command:
         return subprocess.run(command, check=False).returncode
+
+
+def _warn_of_variables(host: Host, member: Member) -> None:
+    """The statements have run, so a failure here must not hide their exit status. `status` checks again."""
+    with suppress(SshError):
+        for changed in take_inventory(host, member.service).changed_variables:
+            print(f"warning: {variable_warning(changed, [member.name])}", file=sys.stderr)
 
 
 @dataclass
@@ -84,6 +104,7 @@ class _Batch:
     in_member: InMember
     directory: str = field(default_factory=lambda: f"/tmp/sql-{secrets.token_hex(8)}")  # noqa: S108
     uploads: int = 0
+    sets_global: bool = False
     failure: Exception | None = None
     queue: Queue[Piece | None] = field(default_factory=lambda: Queue(maxsize=64))
 
@@ -114,6 +135,8 @@ class _Batch:
     def _read(self, lines: Iterable[bytes]) -> None:
         try:
             for piece in Script().pieces(lines):
+                if isinstance(piece, bytes) and b"global" in (text := piece.lower()):
+                    self.sets_global |= bool(_SETS_GLOBAL.search(text))
                 self.queue.put(piece)
         except Exception as exc:  # noqa: BLE001 - raised by `run`, so that half a script is no success
             self.failure = exc

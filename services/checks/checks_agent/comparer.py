@@ -9,7 +9,7 @@ from pymysql import MySQLError
 
 from . import checksums
 from .barrier import BarrierError, Sessions, open_snapshots
-from .report import REPORTED_FAILURES, Compared
+from .report import REPORTED_FAILURES, BrokenDefiner, Compared
 from .rows import RowCheck
 from .samples import Sample
 from .schemas import SchemaCheck
@@ -56,6 +56,11 @@ class Comparer:
     def roles(self) -> list[str]:
         """Return the SQL roles that the last comparison of schemas saw."""
         return self._schemas.roles
+
+    @property
+    def broken_definers(self) -> list[BrokenDefiner]:
+        """As of the last comparison of schemas."""
+        return self._schemas.broken_definers
 
     def resume(self, samples: Mapping[str, Sample]) -> None:
         """Finds out, before the first turn, how many agents in a row have not survived theirs."""

@@ -61,6 +61,7 @@ class Agent:
                 failures=self._comparer.failures,
                 addresses_down=self._addresses_down,
                 roles=self._comparer.roles,
+                broken_definers=self._comparer.broken_definers,
                 used_up=[full for sample in samples.values() for full in sample.used_up],
             )
             for line in sorted(_findings(report) - _findings(self.report)):

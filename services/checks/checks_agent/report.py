@@ -40,6 +40,16 @@ class UsedUp:
 
 
 @dataclass(frozen=True, kw_only=True)
+class BrokenDefiner:
+    """A trigger or event whose definer is missing, or lacks the privilege that is named like its kind."""
+
+    kind: str
+    name: str
+    definer: str
+    is_missing: bool
+
+
+@dataclass(frozen=True, kw_only=True)
 class Compared:
     """The last complete comparison, and the differences known now: the minority for each object.
 
@@ -63,7 +73,7 @@ class Report:
 
     started: since when the agent has had members to compare. size: the members in the cluster.
     is_failing: `failure` has lasted too long to be a busy moment. failures: how many came in a row.
-    roles: some of the SQL roles, as of the last comparison of schemas.
+    roles, broken_definers: some of each, as of the last comparison of schemas.
     """
 
     time: float = 0
@@ -79,6 +89,7 @@ class Report:
     addresses_down: list[Mapping[str, str]] = field(default_factory=list)
     roles: list[str] = field(default_factory=list)
     used_up: list[UsedUp] = field(default_factory=list)
+    broken_definers: list[BrokenDefiner] = field(default_factory=list)
 
     @property
     def overdue(self) -> list[str]:
@@ -104,7 +115,9 @@ def parse_report(text: str) -> Report:
     parts = {what: from_known_keys(Compared, found[what]) for what in _LIMITS}
     blockage = found["blockage"] and from_known_keys(Blockage, found["blockage"])
     used_up = [from_known_keys(UsedUp, entry) for entry in found.get("used_up", ())]
-    return from_known_keys(Report, {**found, **parts, "blockage": blockage, "used_up": used_up})
+    broken = [from_known_keys(BrokenDefiner, entry) for entry in found.get("broken_definers", ())]
+    lists = {"used_up": used_up, "broken_definers": broken}
+    return from_known_keys(Report, {**found, **parts, **lists, "blockage": blockage})
 
 
 def metrics(report: Report) -> Iterator[str]:

@@ -13,7 +13,8 @@ from services.agent_common.quoting import identifier
 
 from . import checksums
 from .checksums import ABSENT, Item, Reading
-from .report import Compared
+from .definers import broken_definers
+from .report import BrokenDefiner, Compared
 from .sql import Connection, PackedRows, on_each, rows
 from .verdict import Observation
 
@@ -38,6 +39,7 @@ class SchemaCheck:
         self.waited, self.objects = 0.0, 0
         self.tables: list[str] = []
         self.roles: list[str] = []
+        self.broken_definers: list[BrokenDefiner] = []
         self._different: dict[Item, Observation] = {}
         self._versions: dict[str, Sequence[int]] = {}
 
@@ -50,6 +52,7 @@ class SchemaCheck:
         self.objects = sum(1 for _ in next(iter(catalogs.values())))
         self._different = self._confirmed(members, _differences(catalogs))
         self.roles = [name for (name,) in rows(next(iter(members.values())), _ROLES)]
+        self.broken_definers = broken_definers(next(iter(members.values())))
         listed = checksums.replicated_tables(next(iter(members.values())))
         self.tables = tables = [name for name in listed if Item("table", name) not in self._different]
         versions = on_each(members, lambda name, session: _versions(session, catalogs[name], tables))

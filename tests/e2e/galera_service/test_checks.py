@@ -86,6 +86,43 @@ def test_an_idle_read_only_cluster_is_green_and_gets_no_writes(cluster: Members,
     )
 
 
+def test_the_objects_that_are_reported_for_their_definer_are_those_that_fail(
+    cluster: Members, checks: Checks
+) -> None:
+    grants = {"everywhere": "*.*", "pattern": "`sho%`.*", "table": "shop.by_table", "elsewhere": "other.*"}
+    definers = [*grants, "by_role", "missing"]
+    statements = ["CREATE ROLE writing", "GRANT TRIGGER ON shop.* TO writing", "CREATE USER by_role"]
+    statements += ["GRANT writing TO by_role", "SET DEFAULT ROLE writing FOR by_role"]
+    for name in definers:
+        statements += [
+            f"CREATE TABLE shop.by_{name} (id INT PRIMARY KEY)",
+            f"CREATE DEFINER = `{name}`@`%` TRIGGER shop.`{name}`"
+            f" AFTER INSERT ON shop.by_{name} FOR EACH ROW DO 0",
+        ]
+    for name, on in grants.items():
+        statements += [f"CREATE USER `{name}`", f"GRANT TRIGGER ON {on} TO `{name}`"]
+    statements += [
+        f"CREATE DEFINER = {definer} EVENT shop.of_{definer} ON SCHEDULE EVERY 1 DAY DO DO 0"
+        for definer in ("root", "pattern")
+    ]
+    failing = {"`shop`.`of_pattern`"}
+    with cluster.connection(1, 60) as session:
+        for statement in statements:
+            session.query(statement)
+        for name in definers:
+            try:
+                session.query(f"INSERT INTO shop.by_{name} VALUES (1)")
+            except pymysql.OperationalError:
+                failing.add(f"`shop`.`{name}`")
+        assert len(failing) == 4
+        eventually("reported", lambda: {broken.name for broken in checks.report().broken_definers} == failing)
+        session.query(f"DROP TABLE {', '.join(f'shop.by_{name}' for name in definers)}")
+        session.query("DROP USER everywhere, pattern, `table`, elsewhere, by_role")
+        for statement in ("DROP ROLE writing", "DROP EVENT shop.of_root", "DROP EVENT shop.of_pattern"):
+            session.query(statement)
+    eventually("cleared", lambda: not checks.report().broken_definers)
+
+
 def start_pass(checks: Checks) -> None:
     """As if the next pass were due."""
     docker("stop", checks.name)

@@ -1,12 +1,13 @@
 """`galera-swarm sql` takes what people type into `mariadb`, with files on the workstation."""
 
+import io
 import os
 import pty
 import select
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import nullcontext
+from contextlib import nullcontext, redirect_stderr
 from pathlib import Path
 
 import pytest
@@ -113,3 +114,13 @@ def test_the_interactive_shell_reads_them_through_a_local_client(
     eventually("the output", lambda: bool(select.select([terminal], [], [], 0)[0]))
     shown = os.read(terminal, 65536).decode()
     assert [one for one in ("galera-1 [d]>", "body: from a part", "root@localhost") if one not in shown] == []
+
+
+def test_set_global_is_named_with_its_option_until_it_is_set_back(run: Run) -> None:
+    with redirect_stderr(io.StringIO()) as warned:
+        assert run("SET GLOBAL time_zone = '+09:00', GLOBAL key_buffer_size = 1 << 20")[0] == 0
+    assert "\n  default_time_zone = +09:00\n" in warned.getvalue()
+    assert "\n  key_buffer_size = 1048576\n" in warned.getvalue()
+    with redirect_stderr(io.StringIO()) as warned:
+        assert run("SET @@global.time_zone = SYSTEM, @@global.key_buffer_size = 8 << 20")[0] == 0
+    assert warned.getvalue() == ""

@@ -1,0 +1,37 @@
+"""Warnings about what applications and their setup guides leave behind. The cluster is healthy."""
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from client.variables import Changed, variable_warning
+from services.agent_common.masking import printable
+from services.checks.checks_agent.report import BrokenDefiner
+from status.live import StackNow
+
+_SHOWN = 5
+
+
+def application_warnings(now: StackNow) -> Iterator[str]:
+    """One paragraph for each changed global variable, and for each definer whose objects fail."""
+    members: dict[Changed, list[str]] = defaultdict(list)
+    for member in now.members:
+        for changed in member.inventory.changed_variables if member.inventory else ():
+            members[changed].append(member.member)
+    yield from (variable_warning(changed, names) for changed, names in sorted(members.items()))
+    objects: dict[tuple[str, str], list[BrokenDefiner]] = defaultdict(list)
+    for broken in now.checked.broken_definers if now.checked else ():
+        objects[broken.definer, broken.kind].append(broken)
+    yield from map(_definer_warning, objects.values())
+
+
+def _definer_warning(objects: list[BrokenDefiner]) -> str:
+    first = objects[0]
+    names = ", ".join(broken.name for broken in objects[:_SHOWN])
+    if len(objects) > _SHOWN:
+        names += ", and others that `galera-swarm status --json` lists"
+    cause = "does not exist" if first.is_missing else f"lacks the privilege {first.kind.upper()}"
+    failing = "These events fail" if first.kind == "event" else "Writes that fire these triggers fail"
+    return (
+        f"{failing}, because their definer {printable(first.definer)} {cause}: {printable(names)}\n"
+        "  See docs/how-to/connect.md#views-triggers-and-events"
+    )
