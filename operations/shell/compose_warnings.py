@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import yaml
+import yaml  # type: ignore[import-untyped]
 
 from client.declared import read_declared
 from client.hosts import Host
@@ -64,7 +64,7 @@ def warn_of_compose_files(
 
 def compose_files(words: Sequence[str]) -> list[str]:
     """The values of `-c` and `--compose-file`. Before the word `stack`, `-c` selects a context."""
-    files, rest = [], iter(words[words.index("stack") :])
+    files, rest = list[str](), iter(words[words.index("stack") :])
     for word in rest:
         if found := re.fullmatch(r"(?:--compose-file(?:=|$)|-[dq]*c=?)(.*)", word, re.DOTALL):
             files += (found[1] or next(rest, "")).split(",")

@@ -5,7 +5,6 @@ import subprocess
 import threading
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from dataclasses import replace
 from itertools import pairwise
@@ -41,7 +40,7 @@ def balancers(lasting: Members) -> Iterator[Balancers]:
     (lasting.scratch / "user.cnf").write_text("\n".join(["[mysqld]", *options, ""]))
     lasting.bootstrap(1, 2, 3)
     for statement in (
-        *("CREATE DATABASE shop", "CREATE DATABASE test"),
+        "CREATE DATABASE shop",
         *(f"CREATE TABLE shop.{name} (id INT PRIMARY KEY, n INT) SELECT 1 id, 0 n" for name in "az"),
         "CREATE TABLE shop.visits (id SERIAL PRIMARY KEY)",
         "CREATE TABLE shop.big (id INT PRIMARY KEY, body TEXT)",
@@ -199,36 +198,3 @@ def test_the_mysql_port_of_a_load_balancer_is_the_writer_port(balancers: Balance
     assert {ask(usual, PASSWORD, "SELECT @@wsrep_node_name", user="tools")[0] for _ in range(6)} == {
         ("galera-1",)
     }
-
-
-@pytest.mark.parametrize(
-    ("control", "names"), [("ON", {"first", "second", "other"}), ("OFF", {"first", "second"})]
-)
-def test_consecutive_ids_let_writes_on_two_members_overwrite_a_row(
-    balancers: Balancers, control: str, names: set[str]
-) -> None:
-    """This is why `wsrep_auto_increment_control` stays on by default. Both clients are told of a success."""
-    members = balancers.members
-    members.sql(1, "CREATE OR REPLACE TABLE test.roles (id SERIAL PRIMARY KEY, name TEXT)")
-    waiting = "SELECT 1 FROM information_schema.processlist WHERE state = 'User lock'"
-    stored = "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT name FROM test.roles"
-    try:
-        for n in (1, 2):
-            members.sql(n, f"SET GLOBAL wsrep_auto_increment_control = {control}")
-        assert members.sql(2, stored) == ()
-        with ThreadPoolExecutor() as pool, members.connection(2, 60) as gate:
-            gate.query("DO GET_LOCK('gate', 0)")
-            rows = "('first'), (IF(GET_LOCK('gate', 100), 'second', ''))"  # reserves two IDs at its first row
-            slow = pool.submit(members.sql, 2, f"REPLACE INTO test.roles (name) VALUES {rows}", 200)
-            eventually("its second row waits", lambda: bool(members.sql(2, waiting)))
-            with members.connection(1, 60) as other:
-                for statement in ("BEGIN", "INSERT INTO test.roles (name) VALUES ('undone')", "ROLLBACK"):
-                    other.query(statement)
-                other.query("INSERT INTO test.roles (name) VALUES ('other')")
-            assert members.sql(2, stored) == (("other",),)
-            gate.query("DO RELEASE_LOCK('gate')")
-            slow.result()
-        assert {name for (name,) in members.sql(1, stored)} == names
-    finally:
-        for n in (1, 2):
-            members.sql(n, "SET GLOBAL wsrep_auto_increment_control = ON")

@@ -124,12 +124,15 @@ def fill_etcd(watching: Watching) -> None:
 def a_locked_table(members: Members) -> Iterator[None]:
     """The first member inserts rows while the third locks the table for a second at a time.
 
-    That makes the third member slow. With one long lock it would be stalled, and would end the session.
+    That makes the third member slow. It may not examine stalls meanwhile, or it would lift its flow control.
     """
     members.sql(1, "CREATE DATABASE IF NOT EXISTS shop")
     members.sql(1, "CREATE TABLE IF NOT EXISTS shop.orders (id INT AUTO_INCREMENT PRIMARY KEY)")
     # On a busy machine, the writes of one second do not fill a queue of the default length.
     members.sql(3, "SET GLOBAL wsrep_provider_options = 'gcs.fc_limit=1'")
+    hold = "until [ -e /tmp/unlocked ]; do sleep 1; done; rm /tmp/unlocked"
+    stall_lock = "/dev/shm/galera-swarm/stall.lock"
+    docker("exec", "--detach", members.name(3), "flock", stall_lock, "sh", "-c", hold)
     over = threading.Event()
 
     def write() -> None:
@@ -141,7 +144,7 @@ def a_locked_table(members: Members) -> Iterator[None]:
         with members.connection(3, 600) as made, made.cursor() as cursor:
             while not over.wait(0.03):
                 cursor.execute("LOCK TABLES shop.orders WRITE")
-                over.wait(0.4)  # a member that notices a longer lock lifts its flow control
+                over.wait(1)
                 cursor.execute("UNLOCK TABLES")
 
     with ThreadPoolExecutor(2) as pool:
@@ -151,6 +154,7 @@ def a_locked_table(members: Members) -> Iterator[None]:
         finally:
             over.set()
             members.sql(3, "SET GLOBAL wsrep_provider_options = 'gcs.fc_limit=16'")
+            members.inside(3, "touch /tmp/unlocked")
     for client in clients:
         client.result()
 
