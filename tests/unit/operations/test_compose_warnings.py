@@ -85,7 +85,9 @@ def test_the_files_are_those_that_docker_reads(line: str, files: str) -> None:
         ("pipe", 0, "ipvs=yes", "not checked"),
     ],
 )
-def test_what_cannot_be_checked_is_reported(monkeypatch, tmp_path: Path, capsys, file, status, survey, expected):
+def test_what_cannot_be_checked_is_reported(
+    monkeypatch, tmp_path: Path, capsys, file, status, survey, expected
+):
     (tmp_path / "docker").write_text(f'#!/bin/sh\n/bin/cat "${{3#*=}}"\nexit {status}\n')
     (tmp_path / "docker").chmod(0o755)
     (tmp_path / "a.yaml").write_text(f"services: {{app: {{{PORT}}}}}")
