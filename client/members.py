@@ -60,6 +60,8 @@ class Answer:
             return "not running"
         if self.timed_out:
             return NO_ANSWER
+        if self.failure:
+            return "unknown"
         state = self.facts.get("wsrep_local_state_comment") or self.facts.get("phase") or "starting"
         return "stalled" if "stalled" in self.notes and state != "Donor/Desynced" else state
 

@@ -235,7 +235,7 @@ def _ask_member(
     answer = query(session, service, with_tables=True)
     facts = answer.facts
     explains = answer.is_running and answer.state != "Synced"
-    reason = _full_disk(seen) if answer.failure else _reason(answer)
+    reason = _failure(answer, seen) if answer.failure else _reason(answer)
     return MemberNow(
         member=member,
         server=hostname,
@@ -268,7 +268,8 @@ def _reason(answer: Answer) -> Report | None:
     return answer.report("reason") or (Report(code="sql-error", text=error[0]) if error else None)
 
 
-def _full_disk(seen: Survey) -> Report | None:
-    """On a full disk Docker can neither create nor enter the container in which the member would say so."""
-    full = exhausted(seen, "data", "system")
-    return Report(code=DISK_FULL, text=f"On its server, {full}") if full else None
+def _failure(answer: Answer, seen: Survey) -> Report | None:
+    """On a full disk Docker may neither create nor enter the container in which the member would say so."""
+    if full := exhausted(seen, "data", "system"):
+        return Report(code=DISK_FULL, text=f"On its server, {full}")
+    return Report(code="query-failed", text=answer.failure) if answer.state == "unknown" else None

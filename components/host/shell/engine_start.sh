@@ -19,14 +19,20 @@ TimeoutStopSec=$((member_seconds + stop_seconds * 2))"
   [ "$file_changed" = no ] || logged systemctl daemon-reload || true
 }
 
-# Newer releases of containerd leave containers the system's limit of 1024 open files (moby/moby#51485), and Aerospike's server does not
-# start below 15000. A host that was prepared before has this from the next start of containerd on, which an update of it brings.
-allow_open_files() {
+# containerd writes a file for every `docker exec` and health check, to XDG_RUNTIME_DIR or else to /tmp. On a full system disk the
+# swarm would keep replacing healthy containers. A running containerd, and its containers, get a setting only at their next start.
+configure_containerd() { # [SETTING]
   put_file /etc/systemd/system/containerd.service.d/10-galera-swarm.conf 0644 "[Service]
-LimitNOFILE=1048576"
-  [ "$file_changed" = yes ] || return 0
-  logged systemctl daemon-reload || true
-  [ -s "$state_dir/prepared" ] || logged systemctl try-restart containerd.service || true
+Environment=XDG_RUNTIME_DIR=/run${1:+
+$1}"
+  [ "$file_changed" = no ] || logged systemctl daemon-reload || true
+}
+
+# Newer releases of containerd leave containers the system's limit of 1024 open files (moby/moby#51485), and Aerospike's server does not
+# start below 15000.
+set_up_containerd() {
+  configure_containerd LimitNOFILE=1048576
+  [ "$file_changed" = no ] || [ -s "$state_dir/prepared" ] || logged systemctl try-restart containerd.service || true
 }
 
 # Without systemd the order of boot scripts is not dependable, but the engine's own script reads /etc/default/docker first.
@@ -41,6 +47,7 @@ guard_engine_sysv() {
 case \"\${1:-}\" in
   start)
     $start
+    export XDG_RUNTIME_DIR=/run
     ;;
   stop) $stop_program || true ;;
 esac
@@ -51,7 +58,7 @@ write_stop_program() { put_file "$stop_program" 0755 "$stop_program_text"; }
 
 guard_engine() {
   write_stop_program
-  if runs_systemd; then allow_open_files; guard_engine_systemd; else guard_engine_sysv; fi
+  if runs_systemd; then set_up_containerd; guard_engine_systemd; else guard_engine_sysv; fi
 }
 
 # The driver is the filesystem's choice, and the disk of this very server decides it.

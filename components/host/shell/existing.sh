@@ -54,7 +54,7 @@ use_engine() {
   }
   check_kernel
   write_stop_program
-  if runs_systemd; then guard_engine_systemd; else guard_engine_sysv; fi
+  if runs_systemd; then configure_containerd; guard_engine_systemd; else guard_engine_sysv; fi
   if ! engine_runs; then start_engine || { engine_words; fail_with_log "the Docker daemon does not start; see the lines above"; }; fi
   wait_for_engine || { engine_words; fail_with_log "the Docker daemon does not answer; see the lines above"; }
   [ -s "$state_dir/prepared" ] || put_file "$state_dir/prepared" 0644 "$(cat /proc/sys/kernel/random/uuid)"

@@ -233,7 +233,7 @@ def test_a_member_without_a_container_is_not_running(servers: dict[str, Any], tm
     assert {member.state for member in now.members} == {"not running"}
 
 
-@pytest.mark.parametrize(("status", "state"), [(124, "no answer"), (137, "no answer"), (1, "starting")])
+@pytest.mark.parametrize(("status", "state"), [(124, "no answer"), (137, "no answer"), (1, "unknown")])
 def test_a_query_that_times_out_is_not_taken_for_a_start(
     servers: dict[str, Any], status: int, state: str, tmp_path: Path
 ) -> None:

@@ -101,10 +101,10 @@ def test_containers_may_open_many_files_and_those_that_run_are_left_alone(
     prepared: str, done: list[str], tmp_path: Path
 ) -> None:
     (tmp_path / "prepared").write_text(prepared)
-    install(tmp_path, "allow_open_files")
-    install(tmp_path, "allow_open_files")
+    install(tmp_path, "set_up_containerd")
+    install(tmp_path, "set_up_containerd")
     limit = tmp_path / "root/etc/systemd/system/containerd.service.d/10-galera-swarm.conf"
-    assert limit.read_text() == "[Service]\nLimitNOFILE=1048576\n"
+    assert limit.read_text() == "[Service]\nEnvironment=XDG_RUNTIME_DIR=/run\nLimitNOFILE=1048576\n"
     assert calls(tmp_path) == done
 
 
