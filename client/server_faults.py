@@ -68,7 +68,7 @@ class Diagnosis:
 
         `rejoin` is not advised where it is certain to refuse.
         """
-        found = [fault for name, seen in self.surveys.items() if seen.root for fault in self._check(name)]
+        found = [fault for name in self.surveys for fault in self._check(name)]
         resets = [fault for fault in found if fault.remedy in (Remedy.REJOIN, Remedy.RESET)]
         if len(resets) == 1 and self.manager and not irreplaceable(self.outputs, resets[0].server):
             return found
@@ -95,7 +95,7 @@ class Diagnosis:
         found = [
             Fault(name, problem, check.remedy, check.topic, check.severity, check.stops_containers)
             for check in CHECKS
-            if (problem := check.find(server))
+            if (server.seen.root or check.topic == "checks") and (problem := check.find(server))
         ]
         consequences = [fault for fault in found if fault.severity is Severity.BROKEN][1:]
         return [fault for fault in found if fault not in consequences]

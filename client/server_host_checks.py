@@ -138,19 +138,17 @@ def _of_mounts(seen: Survey) -> Iterator[str]:
 
 
 def _of_docker(seen: Survey) -> Iterator[str]:
-    if (seen.swarm_spec.get("EncryptionConfig") or {}).get("AutoLockManagers"):
+    if seen.value("autolock"):
         yield "the swarm has autolock on"
-    if not seen.local or not (text := seen.value("daemon-json").strip()):
-        return
-    try:
-        settings = json.loads(text)
-    except json.JSONDecodeError:
-        settings = None
-    if not isinstance(settings, dict):
-        yield "/etc/docker/daemon.json is not valid JSON"
-    elif settings.get("live-restore") or settings.get("firewall-backend") == "nftables":
-        key = "live-restore" if settings.get("live-restore") else "firewall-backend"
+    if key := seen.value("refused-key"):
         yield f"/etc/docker/daemon.json sets {key}, which Docker refuses in a swarm"
+    try:
+        json.loads(seen.value("daemon-json").strip() or "{}")
+    except json.JSONDecodeError:
+        yield "/etc/docker/daemon.json is not valid JSON"
+    else:
+        if seen.value("invalid-settings"):
+            yield "`dockerd --validate` refuses /etc/docker/daemon.json"
 
 
 def unknown(server: Server) -> str:

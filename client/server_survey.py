@@ -14,7 +14,7 @@ from providers.existing.mounts import AWAITED_MOUNTS
 from providers.ssh import Session
 from providers.swarm.docker_view import LocalSwarm, Node, parse_local_swarm, parse_node
 
-_SCRIPT = Path(__file__).resolve().with_suffix(".sh")
+_SCRIPT = Path(__file__).resolve().parents[1] / "components/host/shell/survey.sh"
 _SWARM = """set -e
 nodes=$(docker node ls -q)
 services=$(docker service ls -q)
@@ -69,9 +69,10 @@ class Filesystem:
 class Survey:
     """What one server reports.
 
-    root: Docker's directory; empty on a server that is not prepared. disk: what is wrong with its filesystem.
+    root: Docker's directory; empty if the server is not prepared, or if the script failed.
+    disk: what is wrong with its filesystem.
     local: None if Docker does not answer, and then `engine` says why.
-    facts: the values of each key of server_survey.sh. ahead: of this machine's clock, in seconds.
+    facts: the values of each key of survey.sh. ahead: of this machine's clock, in seconds.
     nodes, services, tasks: empty except on a manager that has a leader, and after `with_swarm`.
     """
 
@@ -124,11 +125,13 @@ def survey_host(server: Session, backups: str = "", *, is_passive: bool = False)
 
 
 def parse_survey(output: str) -> Survey:
-    """From the output of server_survey.sh, which has just ended."""
+    """From the output of survey.sh, which has just ended."""
     facts: dict[str, list[str]] = {}
     for line in output.split("\n"):
         key, _, value = line.partition("=")
         facts.setdefault(key, []).append(value)
+    if "time" not in facts:  # its last line
+        return Survey(facts={"unknown": ["the state of its disks, firewall and Docker"]})
     found = Survey(facts=facts)
     return replace(
         found,

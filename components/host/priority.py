@@ -3,11 +3,12 @@
 A swarm service has no CPU weight (a reservation only places tasks), and Pulumi's Docker provider cannot set
 its OOM score. A program on each server therefore sets both whenever such a container starts.
 
-The same program loads the firewall's rules again after another tool has flushed them.
+The same program loads the firewall's rules again after a flush, and exports the server's state for alerts.
 """
 
 from components.host.firewall import PROGRAM_PATH as FIREWALL
 from components.host.script import Part, shell, standalone
+from providers.existing.mounts import AWAITED_MOUNTS
 
 SERVICE = "galera-swarm-priority"
 #: The commands of members and of load balancers, which a busy member would otherwise starve.
@@ -18,6 +19,8 @@ CPU_SHARES = 16384
 OOM_SCORE = -900
 #: Seconds between two checks of the firewall's rules.
 FIREWALL_SECONDS = 5
+#: With monitoring, the program writes the facts of survey.sh to this volume of node_exporter, for the alerts.
+METRICS_VOLUME, SURVEY_SECONDS = "monitoring-server-data", 60
 
 
 def program() -> str:
@@ -31,6 +34,10 @@ def program() -> str:
             "oom_score": OOM_SCORE,
             "firewall": FIREWALL,
             "firewall_seconds": FIREWALL_SECONDS,
+            "survey": shell("survey"),
+            "survey_seconds": SURVEY_SECONDS,
+            "awaited_mounts": AWAITED_MOUNTS,
+            "metrics_volume": METRICS_VOLUME,
         },
         body="priority_program",
     )

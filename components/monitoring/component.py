@@ -11,6 +11,7 @@ import pulumi
 
 from components.backup import FIGURES
 from components.certificate_authority import CertificateAuthority
+from components.host.priority import METRICS_VOLUME
 from components.infrastructure import ServiceHost
 from components.monitoring import config, grafana
 from components.monitoring.config import Targets
@@ -170,8 +171,8 @@ class Monitoring(pulumi.ComponentResource):
             config.SERVER_ARGUMENTS,
             volumes=[
                 Volume(name=f"{SERVER}-system", target=f"{config.DISKS}/system", options=system),
-                Volume(name=f"{SERVER}-data", target=f"{config.DISKS}/data"),
-                Volume(name=f"{SERVER}-data", target=config.PLANNED),
+                Volume(name=METRICS_VOLUME, target=f"{config.DISKS}/data"),
+                Volume(name=METRICS_VOLUME, target=config.PLANNED),
                 *([FIGURES] if self._args.backups else []),
             ],
             memory_mb=64,

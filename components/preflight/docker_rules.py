@@ -37,7 +37,7 @@ def engine(server: Contact, settings: Settings, *, is_new: bool) -> Iterator[Fin
     if facts.one("socket-group") == "root" and server.login.user != "root":
         fix = "give the socket the group docker, or log in as root"
         yield Finding(name, "Docker", "only root may use /var/run/docker.sock", fix)
-    if info.get("LiveRestoreEnabled"):
+    if info.get("LiveRestoreEnabled") and is_new:  # later, `status` and `doctor` share a check of it
         fix = "set it to false in /etc/docker/daemon.json and run `sudo systemctl reload docker`"
         yield Finding(name, "Docker", "live-restore is on, which Docker refuses in a swarm", fix)
     if facts.has_foreign_engine and settings.config.servers.existing:

@@ -22,6 +22,49 @@ groups:
         expr: >-
           node_filesystem_avail_bytes
           / (node_filesystem_size_bytes - node_filesystem_free_bytes + node_filesystem_avail_bytes)
+      # The checks of client/server_checks.py that no other alert covers, on the same facts (components/host/shell/survey.sh).
+      - record: galera_swarm_server_problem
+        labels: {check: firewall}
+        expr: >-
+          max by (server) (galera_swarm_server_fact{key="closes"})
+          unless on (server) galera_swarm_server_fact{key="table"}
+          unless on (server) galera_swarm_server_fact{key="unknown", value=~".*iptables"}
+          unless (count by (server) (galera_swarm_server_fact{key="jump",
+          value=~"INPUT GALERA-SWARM-INPUT|FORWARD DOCKER-USER|DOCKER-USER GALERA-SWARM-DOCKER"}) == 3
+          unless on (server) galera_swarm_server_fact{key="open-ipv6"})
+      - record: galera_swarm_server_problem
+        labels: {check: chains}
+        expr: >-
+          max by (server) (galera_swarm_server_fact{key="needs-chains"})
+          unless on (server) galera_swarm_server_fact{key="unknown", value=~".*iptables"}
+          unless on (server) (galera_swarm_server_fact{key="jump", value="PREROUTING DOCKER"}
+          and on (server) galera_swarm_server_fact{key="jump", value=~"FORWARD DOCKER(-FORWARD)?"})
+      - record: galera_swarm_server_problem
+        labels: {check: kernel}
+        expr: max by (server) (galera_swarm_server_fact{key="ip-forward", value="0"})
+      - record: galera_swarm_server_problem
+        labels: {check: disk}
+        expr: max by (server) (galera_swarm_server_fact{key=~"disk|read-only|awaited"})
+      - record: galera_swarm_server_warning
+        labels: {check: reboot}
+        expr: >-
+          max by (server) (
+          galera_swarm_server_fact{key=~"lacks-program|missing-device|not-in-fstab|autolock|refused-key|invalid-settings"}
+          or galera_swarm_server_fact{key="target", value=~".*(rescue|emergency).target"}
+          or galera_swarm_server_fact{key="unit", value=~"docker.service (disabled|enabled-runtime).*|[^s][^ ]* masked.*"}
+          or (galera_swarm_server_fact{key="unit", value=~"ssh[^ ]* (disabled|masked|enabled-runtime).*"} unless on (server)
+          galera_swarm_server_fact{key="unit", value=~"ssh.*", value!~"[^ ]* (disabled|masked|enabled-runtime|alias).*"}))
+      - record: galera_swarm_server_warning
+        labels: {check: kernel}
+        expr: max by (server) (galera_swarm_server_fact{key="stops-forwarding"})
+      - record: galera_swarm_server_warning
+        labels: {check: memory}
+        expr: count by (server) (node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes < 0.05)
+      - record: galera_swarm_server_warning
+        labels: {check: checks}
+        expr: >-
+          count by (server) (galera_swarm_server_fact{key="unknown"}
+          or time() - node_textfile_mtime_seconds{file=~".*/server.prom"} > 900)
   - name: database
     rules:
       # There is no mysql_up for a member that accepts connections and never answers, or whose server is gone. A
@@ -240,14 +283,28 @@ groups:
         annotations:
           summary: Only {{ $value }} of the swarm's managers are reachable, too few for a quorum
           help: docs/runbooks/servers.md#the-swarm-has-no-leader
-      - alert: DiskFillsUp
-        expr: >-
-          galera_swarm_disk_left < 0.1
-          or (predict_linear(node_filesystem_avail_bytes[6h], 86400) < 0
-          and node_filesystem_avail_bytes offset 6h and galera_swarm_disk_left < 0.4)
+      - alert: ServerNeedsRepair
+        expr: galera_swarm_server_problem
+        for: 3m
+        annotations:
+          summary: "{{ $labels.server }} fails its {{ $labels.check }} check; `galera-swarm status` has the fix"
+          help: docs/runbooks/servers.md#a-server-fails-a-check
+      - alert: ServerAtRisk
+        expr: galera_swarm_server_warning
         for: 15m
         annotations:
-          summary: "{{ $labels.mountpoint }} on {{ $labels.server }} is almost full or will fill up within a day"
+          summary: "The {{ $labels.check }} check of {{ $labels.server }} gives a warning; `galera-swarm status` has the fix"
+          help: docs/runbooks/servers.md#a-server-fails-a-check
+      # node_exporter sees two disks. The server's own survey adds others, such as /tmp and /run.
+      - alert: DiskFillsUp
+        expr: >-
+          galera_swarm_disk_left < 0.1 or node_filesystem_files_free / node_filesystem_files < 0.1
+          or (predict_linear(node_filesystem_avail_bytes[6h], 86400) < 0
+          and node_filesystem_avail_bytes offset 6h and galera_swarm_disk_left < 0.4)
+          or on (server) galera_swarm_server_disk_left < 0.1
+        for: 15m
+        annotations:
+          summary: "{{ $labels.mountpoint }} on {{ $labels.server }} is almost out of space or inodes, or will fill up within a day"
           help: docs/runbooks/servers.md#a-disk-is-filling-up
   - name: messages
     rules:

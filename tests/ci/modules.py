@@ -225,6 +225,7 @@ MODULES = (
     Module("galera_service/replication_members", 4, 19, _PRIMARY),
     Module("galera_service/replication_copy", 4, 21, _COPY),
     Module("galera_service/rules", 5, 13, _ALERTS),
+    Module("galera_service/server_rules", 1, 34, f"{_ALERTS} client/server_ components/host/shell/priority"),
     Module(
         "galera_service/schema_change",
         6,
@@ -349,7 +350,8 @@ MODULES = (
     Module("firewall_flush", 3, 34, "components/host/shell/firewall components/host/shell/priority"),
     Module("rejoin", 16, 33, "operations/repair/nodes operations/repair/rejoin client/server_"),
     Module("rejoin_existing", 8, 40, "operations/repair/rejoin.py"),
-    Module("rejoin_disk", 1, 34, "components/host/shell/reset.sh client/server_survey.sh"),
+    Module("rejoin_disk", 1, 34, "components/host/shell/reset.sh components/host/shell/survey.sh"),
+    Module("server_checks", 6, 34, "client/server_ components/host/shell/survey.sh operations/doctor/"),
     Module("aged", 7, 38, "providers/swarm/node_certificates.py"),
     Module("power_cut", 2, 13, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
     Module("new_repository", 6, 19, "components/backup/ components/swarm_service.py"),

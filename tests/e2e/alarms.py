@@ -20,6 +20,11 @@ _GAP = (
     "galera_service/test_backup_continuity.py",
     "test_a_gap_that_no_member_can_fill_is_reported_and_not_crossed",
 )
+_SERVER_CHECKS = (
+    "IP forwarding is off, and Docker is disabled.",
+    "test_server_checks.py",
+    "test_the_alerts_fire_and_resolve",
+)
 #: For each alert, what makes it fire against real programs, and in which test.
 FIRED = {
     "MemberDown": ("a member killed", _MEMBERS, "test_members_are_lost_and_come_back"),
@@ -83,6 +88,8 @@ FIRED = {
     ),
     "ReplicationStopped": ("the source killed", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),
     "ReplicationLagging": ("a replicated table locked", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),
+    "ServerNeedsRepair": _SERVER_CHECKS,
+    "ServerAtRisk": _SERVER_CHECKS,
     "ServerSilent": ("the power of two servers off", _STACK, "test_two_of_three_servers_lost"),
     "ServerUnseen": ("the program that watches a server paused", _MEMBERS, "test_monitoring_monitors_itself"),
     "SwarmWithoutQuorum": ("the power of two servers off", _STACK, "test_two_of_three_servers_lost"),

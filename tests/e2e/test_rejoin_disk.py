@@ -75,7 +75,7 @@ def bash(server: str, script: str) -> subprocess.CompletedProcess[str]:
 )
 def test_a_disk_that_mounts_keeps_its_data_whatever_the_options(server: str, damage: str, says: str) -> None:
     docker("exec", server, "sh", "-c", PREPARE + damage)
-    assert f"disk={says}" in bash(server, (ROOT / "client/server_survey.sh").read_text()).stdout
+    assert f"disk={says}" in bash(server, (ROOT / "components/host/shell/survey.sh").read_text()).stdout
     done = bash(server, reset_script(NAME, DATA, stores=True, disk=True))
     assert done.returncode == 0, done.stderr
     assert bash(server, f"ls {DATA}").stdout.split() == ["backups", "lost+found", "volumes"]

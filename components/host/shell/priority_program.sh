@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
 # Raises the CPU weight and lowers the OOM score of members and load balancers, and keeps the firewall's rules loaded.
-# Its values stand above it.
+# With monitoring it exports the facts of survey.sh. Its values stand above it.
 
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
@@ -38,10 +38,32 @@ keep_firewall() {
 }
 
 # A call to a stopped Docker would start it through its socket unit.
+docker_runs() { grep -qsx dockerd "/proc/$(cat /run/docker.pid 2>/dev/null)/comm"; }
+
+# Turns the lines of survey.sh into metrics. It leaves out what is long, may be secret, or changes all the time.
+as_metrics() {
+  tr -c '[:print:]\n' '?' | tr '"\134' '??' | tr -s ' ' | awk '
+    function disk(of, free, all) { if (all > 0) print "galera_swarm_server_disk_left{mountpoint=\"" value "\",of=\"" of "\"}", free / all }
+    { key = value = $0; sub(/=.*/, "", key); sub(/^[^=]*= ?/, "", value); $0 = value }
+    key == "system" { sub(/^[^\/]*/, "", value); if (!seen[value]++) { disk("space", $1, $1 + $2); disk("inodes", $3, $4) } }
+    key !~ /^(system|data|swarm|engine|kernel|daemon-json|time|Mem.*)$/ && !seen[key value]++ {
+      print "galera_swarm_server_fact{key=\"" key "\",value=\"" value "\"} 1"
+    }'
+}
+
+# The volume exists only with monitoring. node_exporter reads its .prom files.
+export_survey() {
+  local directory facts
+  docker_runs && directory="$(docker volume inspect -f '{{.Mountpoint}}' "$metrics_volume" 2>/dev/null)" &&
+    facts="$(echo "$survey" | passive=yes awaited_mounts="$awaited_mounts" sh)" || return 0
+  echo "$facts" | as_metrics >"$directory/server.new" && chmod 644 "$directory/server.new" && mv "$directory"/server.{new,prom}
+}
+
 run() {
   keep_firewall &
+  while :; do export_survey; sleep "$survey_seconds"; done &
   while :; do
-    if grep -qsx dockerd "/proc/$(cat /run/docker.pid 2>/dev/null)/comm"; then
+    if docker_runs; then
       started_containers | while read -r container; do prefer "$container"; done
     fi
     sleep 2

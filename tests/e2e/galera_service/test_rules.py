@@ -304,6 +304,18 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
     "nobody takes the mail": ({_UNTAKEN: "0x580 1x4 2x4 3x4 4x4"}, {"AlertsUnsent"}),
     "nobody took the mail for a while": ({_UNTAKEN: "0x560 1x4 2x4 3x29"}, set()),
     "a full disk": (disk(avail="9x600", free="9x600"), {"DiskFillsUp"}),
+    "no inodes": (
+        {f"node_filesystem_files_free{_DISK}": "9x600", f"node_filesystem_files{_DISK}": "100x600"},
+        {"DiskFillsUp"},
+    ),
+    "btrfs counts no inodes": (
+        {f"node_filesystem_files_free{_DISK}": "0x600", f"node_filesystem_files{_DISK}": "0x600"},
+        set(),
+    ),
+    "a server that stopped reporting its checks": (
+        {"node_textfile_mtime_seconds{server='db-1',file='/run/planned-figures/server.prom'}": "0x600"},
+        {"ServerAtRisk"},
+    ),
     "a disk with much that is kept back": (disk(avail="9x600", free="60x600"), set()),
     "full tomorrow": (disk(avail="75-0.07x600", free="75-0.07x600"), {"DiskFillsUp"}),
     "a load balancer gone": ({"up{server='db-1',job='load-balancer'}": "0x600"}, {"LoadBalancerDown"}),
@@ -338,6 +350,11 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
 
 
 def test_what_fires(tmp_path: Path) -> None:
+    judge({name: ({**WELL, **other}, alerts) for name, (other, alerts) in CASES.items()}, "10h", tmp_path)
+
+
+def judge(cases: dict[str, tuple[dict[str, str], set[str]]], at: str, tmp_path: Path) -> None:
+    """Fails unless each case's series have fired exactly its alerts at that time."""
     image = Monitoring().image
     build_image(image)
     fires = "count by (alertname) (ALERTS{alertstate='firing'} > bool 0) > bool 0"
@@ -345,18 +362,18 @@ def test_what_fires(tmp_path: Path) -> None:
         {
             "name": name,
             "interval": "1m",
-            "input_series": [{"series": one, "values": values} for one, values in {**WELL, **other}.items()],
+            "input_series": [{"series": one, "values": values} for one, values in given.items()],
             "promql_expr_test": [
                 {
                     "expr": fires,
-                    "eval_time": "10h",
+                    "eval_time": at,
                     "exp_samples": [
                         {"labels": f'{{alertname="{one}"}}', "value": 1} for one in sorted(alerts)
                     ],
                 }
             ],
         }
-        for name, (other, alerts) in CASES.items()
+        for name, (given, alerts) in cases.items()
     ]
     (tmp_path / "alerts.yml").write_text(RULES.read_text())
     judged = {"rule_files": ["alerts.yml"], "evaluation_interval": "1m", "tests": tests}

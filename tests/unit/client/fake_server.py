@@ -48,7 +48,7 @@ _SYNCED = "wsrep_local_state_comment=Synced\nwsrep_cluster_status=Primary\nwsrep
 class Damage:
     """How a server differs from a healthy one.
 
-    facts: of server_survey.sh; an empty list removes one. swarm: of `docker info`. spec, state: of its node.
+    facts: of survey.sh; an empty list removes one. swarm: of `docker info`. spec, state: of its node.
     task: the state and the error of its member's last attempts. ahead: its clock, in seconds.
     """
 

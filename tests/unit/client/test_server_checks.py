@@ -22,7 +22,6 @@ STOPPED = {"swarm": [], "engine": "it is not running"}
 NO_NODE = {"NodeID": "", "ControlAvailable": False, "Cluster": None}
 FAILED = Damage(swarm=NO_NODE | {"LocalNodeState": "error", "Error": "failed to rejoin cluster"})
 LEFT = Damage(swarm=NO_NODE | {"LocalNodeState": "inactive"})
-AUTOLOCK = {"ID": "ours", "Spec": {"EncryptionConfig": {"AutoLockManagers": True}}}
 #: By the words of the only finding, with its fix.
 PROBLEMS = {
     "waits for /d. Attach or unlock": Damage(
@@ -71,9 +70,11 @@ WARNINGS = {
     "Docker requires /program": Damage({"lacks-program": "/program"}),
     "missing device UUID=1": Damage({"missing-device": "UUID=1"}),
     "lacks the data disk": Damage({"not-in-fstab": "yes"}),
-    "autolock": Damage(swarm={"Cluster": AUTOLOCK}),
+    "autolock": Damage({"autolock": "yes"}),
     "not valid JSON": Damage({"daemon-json": '{"debug": true,}'}),
-    "sets live-restore": Damage({"daemon-json": '{"live-restore": true}'}),
+    "sets live-restore": Damage({"refused-key": "live-restore"}),
+    "--validate` refuses": Damage({"invalid-settings": "yes"}),
+    "firewall and Docker could not be read": Damage({"time": []}),
     "iptables could not be read": Damage({"jump": [], "unknown": "the rules of iptables"}),
 }
 HEALTHY = {

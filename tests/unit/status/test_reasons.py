@@ -22,7 +22,7 @@ class FakeServer:
     """Answers the member's query with this text, or has no container; also reports its free disk space."""
 
     def __init__(self, answer: str | None, free_kib: int = 10**6) -> None:
-        self._answer, self.survey = answer, parse_survey(f"data={free_kib} 9000000 0 0 /var/lib/docker")
+        self._answer, self.survey = answer, parse_survey(f"data={free_kib} 9000000 0 0 /d\ntime=")
 
     def run(self, command: str, **_: object) -> Completed:
         if "bash -s" in command:

@@ -51,7 +51,7 @@ class FakeServer(Session):
 
     def run(self, command: str, **_how: Any) -> Completed:
         if command == "sh":
-            return ok("root=/var/lib/docker\nawaited=/var/lib/docker\n" if self._member is LOCKED else "")
+            return ok("root=/d\nawaited=/var/lib/docker\ntime=" if self._member is LOCKED else "time=")
         if "docker node ls" in command and self._member is not LOCKED:
             rows = [{"Hostname": host, "Status": "Ready", "Availability": "Active"} for host in HOSTS]
             return (

@@ -1,5 +1,6 @@
 # shellcheck shell=sh
 # Prints the state of a server as KEY=value lines. It only reads. Every `status` runs it, so it starts few programs.
+# client/server_checks.py judges these facts, and so do the alerts, for which priority_program.sh exports them.
 # Optional variables: backups (their directory), awaited_mounts (a command), passive (do not start a stopped Docker).
 
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -70,7 +71,6 @@ print_space() {
 
 print_disks() {
   print_space data "$root" "$root/volumes"
-  # containerd writes to /tmp and /run for every `docker exec`, and so for every health check.
   set -- $state /var/log /var/lib/containerd /tmp /run
   print_space system /etc "$@"
   for path; do [ -w "$path" ] || [ ! -d "$path" ] || echo "read-only=$path"; done
@@ -102,10 +102,10 @@ print_kernel() {
 # systemd stops in emergency mode if a device in fstab is missing, unless its line allows that.
 print_missing_devices() {
   while read -r device target type options _; do
-    case $type:,$options, in swap:* | *,nofail,* | *,noauto,* | *,_netdev,* | *,x-systemd.automount,*) continue ;; esac
+    case $type:$target:,$options, in swap:* | *:/:* | *,nofail,* | *,noauto,* | *,_netdev,* | *,x-systemd.automount,*) continue ;; esac
     case $device in
       /dev/*) [ -e "$device" ] ;;
-      UUID=* | LABEL=* | PARTUUID=* | PARTLABEL=*) mountpoint -q "$target" || findfs "$device" >/dev/null ;;
+      UUID=* | LABEL=* | PARTUUID=* | PARTLABEL=*) findfs "$device" >/dev/null ;;
     esac || echo "missing-device=$device"
   done </etc/fstab
 }
@@ -123,8 +123,16 @@ print_boot() {
   [ -x $firewall ] || ! grep -qE '^Requires=galera-swarm-firewall|galera-swarm-firewall boot' \
     /etc/systemd/system/docker.service.d/10-galera-swarm.conf /etc/default/docker || echo "lacks-program=$firewall"
   [ -n "$source" ] || [ ! -e "$root/.galera-swarm-disk" ] || ! mountpoint -q "$root" || echo not-in-fstab=yes
-  # The running Docker has accepted an older file.
-  [ -z "$(find /etc/docker/daemon.json -newer /run/docker.pid)" ] || echo "daemon-json=$(tr -d '\r\n' </etc/docker/daemon.json)"
+  case $info in *'"AutoLockManagers":true'*) echo autolock=yes ;; esac
+}
+
+# The running Docker has accepted an older file. Before release 23 it has no --validate.
+print_changed_settings() {
+  [ -n "$reported" ] && [ -n "$(find /etc/docker/daemon.json -newer /run/docker.pid)" ] || return 0
+  settings=$(tr -d '\r\n' </etc/docker/daemon.json)
+  printf 'daemon-json=%s\n' "$settings"
+  printf '%s\n' "$settings" | sed -nE 's/.*"(live-restore" *: *true|firewall-backend" *: *"nftables").*/\1/; T; s/".*//; s/^/refused-key=/p'
+  ! timeout 10 dockerd --validate 2>&1 | grep -q '^unable to configure' || echo invalid-settings=yes
 }
 
 {
@@ -132,5 +140,6 @@ print_boot() {
   print_rules
   print_kernel
   print_boot
+  print_changed_settings
 } 2>/dev/null </dev/null
 echo "time=$(date +%s)"
