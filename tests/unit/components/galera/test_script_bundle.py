@@ -1,5 +1,6 @@
 """Scripts bundled into one: laid down as they were, and the named one takes over."""
 
+import ast
 import os
 import subprocess
 from pathlib import Path
@@ -9,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from components.galera.script_bundle import BundleError, bundle
+from components.galera.script_bundle import BundleError, bundle, without_docstrings
 
 START = '#!/bin/bash\nprintf "%s\\n" "$$" "$@" "${0%/*}" "$PWD"\n'
 NAMES = st.from_regex(r"[a-z][a-z_-]{0,8}(\.sh)?", fullmatch=True)
@@ -81,3 +82,18 @@ def test_a_text_that_would_not_arrive_whole_is_refused(text: str) -> None:
 def test_the_order_of_the_scripts_makes_no_difference() -> None:
     first = bundle({"a": "1\n", "start": "2\n"}, into="/x", start="start")
     assert first == bundle({"start": "2\n", "a": "1\n"}, into="/x", start="start")
+
+
+@pytest.mark.parametrize("agent", ["checks", "replication"])
+def test_an_agent_loses_only_its_docstrings_and_keeps_its_line_numbers(agent: str) -> None:
+    paths = list((Path(__file__).parents[4] / "services" / agent).rglob("*.py"))
+    assert paths
+    for path in paths:
+        source = path.read_text("utf-8")
+        expected, bundled = ast.parse(source), ast.parse(without_docstrings(source))
+        for node in ast.walk(expected):
+            if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef) and ast.get_docstring(node):
+                node.body[0].value.value = ""
+        assert ast.dump(bundled) == ast.dump(expected), path
+        lines = [[getattr(node, "lineno", 0) for node in ast.walk(tree)] for tree in (bundled, expected)]
+        assert lines[0] == lines[1], path
