@@ -47,7 +47,9 @@ def sync_accounts(
     desired, skipped = copyable(source, member, wanted, declared)
     present = read_mariadb(member, known)
     is_there = _existence(member)
-    desired = {name: _grantable(one, present.accounts.get(name), is_there) for name, one in desired.items()}
+    desired = {
+        name: _grantable(account, present.accounts.get(name), is_there) for name, account in desired.items()
+    }
     managed, foreign = divide(desired, present.accounts, ours)
     skipped |= dict.fromkeys(foreign, "a different account of that name exists on the cluster")
 
@@ -72,7 +74,7 @@ def sync_accounts(
         "SELECT role_name FROM information_schema.applicable_roles WHERE is_grantable = 'YES'"
     )
     for name in names:
-        old, new = (_with_roles(one[name], names) for one in (present.accounts, managed))
+        old, new = (_with_roles(accounts[name], names) for accounts in (present.accounts, managed))
         old, new = as_demoted(old, new, present.demoted.get(name), is_read_only=is_read_only)
         if barred := [role for role, _ in old.roles ^ new.roles if (role,) not in grantable]:
             skipped[name] = f"the agent lacks the ADMIN OPTION for the role {min(barred)}"
@@ -83,15 +85,15 @@ def sync_accounts(
 
 def share_roles(member: Server, login: Login, copied: Collection[str]) -> None:
     """Lets both root and the agents' account grant the copied roles, as at first only their creator may."""
-    for giver, taker in (("root", AGENT_USER), (AGENT_USER, "root")):
+    for grantor, grantee in (("root", AGENT_USER), (AGENT_USER, "root")):
         held = "SELECT Role FROM mysql.roles_mapping WHERE User = %s AND Host = '%%' AND Admin_option = 'Y'"
         exists = "EXISTS (SELECT 1 FROM mysql.global_priv WHERE User = %s AND Host = '%%')"
-        found = member.rows(f"{held} AND {exists} EXCEPT {held}", giver, taker, taker)
+        found = member.rows(f"{held} AND {exists} EXCEPT {held}", grantor, grantee, grantee)
         if roles := [role for (role,) in found if role in copied]:
-            with suppress(SqlError), _writing_session(member, replace(login, user=giver)) as session:
+            with suppress(SqlError), _writing_session(member, replace(login, user=grantor)) as session:
                 # A GRANT that only this member refuses would get it voted out.
-                for role in roles if session.value("SELECT CURRENT_USER()") == f"{giver}@%" else ():
-                    session.rows(f"GRANT {identifier(role)} TO {taker}@'%' WITH ADMIN OPTION")
+                for role in roles if session.value("SELECT CURRENT_USER()") == f"{grantor}@%" else ():
+                    session.rows(f"GRANT {identifier(role)} TO {grantee}@'%' WITH ADMIN OPTION")
 
 
 def _writing_session(member: Server, login: Login) -> Server:
@@ -108,7 +110,7 @@ def _writing_session(member: Server, login: Login) -> Server:
 def copyable(
     source: Server, member: Server, wanted: Sequence[str], declared: Collection[str] = ()
 ) -> tuple[dict[str, Account], dict[str, str]]:
-    """The source's accounts as the cluster should have them, and the reason for each of the others."""
+    """Return the source's accounts as the cluster should have them, and the reason for each of the others."""
     known = known_privileges(member)
     if source.is_mysql:
         listing = read_mysql(source, known)
@@ -128,7 +130,7 @@ def select(
     """Decides which accounts are copied. own: the replication account."""
     desired, skipped = {}, {}
     for name, account in listing.accounts.items():
-        methods = tuple(one for one in account.credentials.methods if has_plugin(one[0]))
+        methods = tuple(method for method in account.credentials.methods if has_plugin(method[0]))
         if account.user == "root":
             skipped[name] = "the cluster has its own root account"
         elif name in declared:
@@ -144,7 +146,9 @@ def select(
             skipped[name] = f"the cluster cannot authenticate it with {plugins}"
         else:
             privileges = frozenset(
-                one for one in account.privileges if not wanted or any(map(one.target.covers, wanted))
+                privilege
+                for privilege in account.privileges
+                if not wanted or any(map(privilege.target.covers, wanted))
             )
             credentials = replace(account.credentials, methods=methods)
             desired[name] = replace(account, credentials=credentials, privileges=privileges)
@@ -154,7 +158,7 @@ def select(
 def divide(
     desired: dict[str, Account], present: dict[str, Account], ours: Collection[str]
 ) -> tuple[dict[str, Account], list[str]]:
-    """The desired accounts that may be written, and the names that somebody else's accounts occupy."""
+    """Return the desired accounts that may be written, and the names that somebody else's accounts occupy."""
     foreign = [
         name
         for name, account in desired.items()
@@ -168,11 +172,11 @@ def divide(
 def as_demoted(
     old: Account, new: Account, held: frozenset[Grant] | None, *, is_read_only: bool
 ) -> tuple[Account, Account]:
-    """Both accounts with READ_ONLY ADMIN in the form in which it has to be granted or revoked.
+    """Return both accounts with READ_ONLY ADMIN in the form in which it has to be granted or revoked.
 
     held: as in `Listing.demoted`; None unless the old account is demoted.
     """
-    had, has = (READ_ONLY_ADMIN in one.privileges for one in (old, new))
+    had, has = (READ_ONLY_ADMIN in account.privileges for account in (old, new))
     if has and not had and is_read_only:
         return old, replace(new, privileges=new.privileges - {READ_ONLY_ADMIN} | {DEMOTED})
     if had and not has and held is not None:
@@ -181,16 +185,20 @@ def as_demoted(
 
 
 def _with_roles(account: Account, managed: Collection[str]) -> Account:
-    """The account without the roles that are not copied."""
-    roles = frozenset(one for one in account.roles if one[0] in managed)
+    """Return the account without the roles that are not copied."""
+    roles = frozenset(role for role in account.roles if role[0] in managed)
     is_held = any(role == account.default_role for role, _ in roles)
     return replace(account, roles=roles, default_role=account.default_role if is_held else "")
 
 
 def _grantable(account: Account, present: Account | None, is_there: Callable[[Grant], bool]) -> Account:
-    """The account without privileges on objects that the cluster still lacks, which GRANT would refuse."""
+    """Return the account without privileges on objects that the cluster still lacks, which GRANT would
+    refuse.
+    """
     held = present.privileges if present else frozenset()
-    privileges = frozenset(one for one in account.privileges if one in held or is_there(one))
+    privileges = frozenset(
+        privilege for privilege in account.privileges if privilege in held or is_there(privilege)
+    )
     return replace(account, privileges=privileges)
 
 
@@ -218,7 +226,9 @@ def _has_plugin(member: Server, plugin: str) -> bool:
 def _install_plugins(member: Server, accounts: Iterable[Account]) -> None:
     """Galera runs INSTALL SONAME on every member, and an SST brings the table of plugins along."""
     active = {str(row[0]) for row in member.rows("SHOW PLUGINS") if row[1] == "ACTIVE"}
-    for plugin in sorted({plugin for one in accounts for plugin, _ in one.credentials.methods} - active):
+    for plugin in sorted(
+        {plugin for account in accounts for plugin, _ in account.credentials.methods} - active
+    ):
         member.rows("INSTALL SONAME %s", _PLUGINS[plugin])
 
 

@@ -74,22 +74,22 @@ class Account:
 
     @property
     def name(self) -> str:
-        """`user@host`; a role has no `@host`."""
+        """Return `user@host`; a role has no `@host`."""
         return shown((self.user, self.host))
 
     @property
     def quoted(self) -> str:
-        """The name, quoted for SQL."""
+        """Return the name, quoted for SQL."""
         return "@".join(identifier(part) for part in (self.user, self.host) if part)
 
 
 def shown(name: Name) -> str:
-    """The name as it appears in messages and in the agent's state."""
+    """Return the name as it appears in messages and in the agent's state."""
     return "@".join(name) if name[1] else name[0]
 
 
 def mariadb_host(host: str) -> str:
-    """MySQL's `10.0.0.0/8` as `10.0.0.0/255.0.0.0`."""
+    """Convert MySQL's `10.0.0.0/8` to `10.0.0.0/255.0.0.0`."""
     try:
         return ipaddress.IPv4Network(host).with_netmask if re.search(r"/\d+$", host) else host or "%"
     except ValueError:
@@ -97,12 +97,12 @@ def mariadb_host(host: str) -> str:
 
 
 def is_host_name(host: str) -> bool:
-    """Whether only name resolution, which is off on members, could match the host."""
+    """Return whether only name resolution, which is off on members, could match the host."""
     return host != "localhost" and ":" not in host and re.search("[a-z]", host, re.IGNORECASE) is not None
 
 
 def translated(grants: Collection[Grant], known: Collection[str], *, split_super: bool) -> frozenset[Grant]:
-    """Single privileges by the member's names, without those that it does not know."""
+    """Return single privileges by the member's names, without those that it does not know."""
 
     def meant(grant: Grant) -> Collection[str]:
         if grant.privilege == ALL:
@@ -113,24 +113,26 @@ def translated(grants: Collection[Grant], known: Collection[str], *, split_super
             return _OF_SUPER
         return _EQUIVALENTS.get(grant.privilege, (grant.privilege,))
 
-    return frozenset(replace(one, privilege=name) for one in grants for name in meant(one) if name in known)
+    return frozenset(
+        replace(grant, privilege=name) for grant in grants for name in meant(grant) if name in known
+    )
 
 
 def creation(account: Account, literal: Callable[[object], str]) -> str:
-    """The statement that creates the account without privileges."""
+    """Return the statement that creates the account without privileges."""
     if not account.host:
         return f"CREATE ROLE {account.quoted}"
     return f"CREATE USER {account.quoted} {_clauses(account.credentials, literal)}"
 
 
 def created(account: Account) -> Account:
-    """The account as `creation` leaves it."""
+    """Return the account as `creation` leaves it."""
     credentials = replace(account.credentials, is_expired=False)
     return Account(user=account.user, host=account.host, credentials=credentials)
 
 
 def changes(old: Account, new: Account, literal: Callable[[object], str]) -> Iterator[str]:
-    """The statements that turn the old account into the new; none if they are equal."""
+    """Yield the statements that turn the old account into the new; none if they are equal."""
     who = new.quoted
     if old.credentials != new.credentials:
         yield f"ALTER USER {who} {_clauses(new.credentials, literal)}"
@@ -155,7 +157,10 @@ def changes(old: Account, new: Account, literal: Callable[[object], str]) -> Ite
 def _by_target(grants: Collection[Grant]) -> Iterator[tuple[Target, str]]:
     for target, group in groupby(sorted(grants), lambda grant: grant.target):
         parts = (
-            f"{one.privilege} ({identifier(one.column)})" if one.column else one.privilege for one in group
+            f"{privilege.privilege} ({identifier(privilege.column)})"
+            if privilege.column
+            else privilege.privilege
+            for privilege in group
         )
         yield target, ", ".join(parts)
 

@@ -42,17 +42,17 @@ class Listing:
 
 
 def is_system(user: str) -> bool:
-    """Whether the account belongs to a server, a cloud or this product."""
+    """Return whether the account belongs to a server, a cloud or this product."""
     return user in _SYSTEM_USERS or user.startswith(("mysql.", "galera_swarm"))
 
 
 def known_privileges(member: Server) -> frozenset[str]:
-    """What the member can grant."""
+    """Return what the member can grant."""
     return frozenset(str(row[0]).upper() for row in member.rows("SHOW PRIVILEGES")) - {"USAGE", "PROXY"}
 
 
 def read_mariadb(server: Server, known: Collection[str], *, split_super: bool = False) -> Listing:
-    """All accounts but the system's. known: the member's privileges."""
+    """Return all accounts but the system's. `known` are the member's privileges."""
     details = {}
     if server.version >= (10, 4):
         listed = server.rows("SELECT User, Host, Priv FROM mysql.global_priv")
@@ -79,7 +79,7 @@ def read_mariadb(server: Server, known: Collection[str], *, split_super: bool = 
 
 
 def read_mysql(server: Server, known: Collection[str]) -> Listing:
-    """All accounts but the system's. An account that is granted to others also becomes a role."""
+    """Return all accounts but the system's. An account that is granted to others also becomes a role."""
     users = list(_users(server, lambda name: "@".join(map(identifier, name))))
     mandatory = _mandatory_roles(server.variables.get("mandatory_roles", ""))
     granted = {role for _, _, grants in users for role in grants.roles} | mandatory
@@ -111,12 +111,16 @@ def read_mysql(server: Server, known: Collection[str]) -> Listing:
 
 
 def _mysql_role(name: Name, row: Row, grants: Grants, known: Collection[str], is_literal: bool) -> Account:
-    """is_literal: with partial_revokes, MySQL has no wildcards in database names."""
+    """Read a MySQL role. `is_literal` is set with partial_revokes, where MySQL has no wildcards in database
+    names.
+    """
     privileges = translated(grants.privileges, known, split_super=True)
     if row["Grant_priv"] != "Y":  # it may have the option for dynamic privileges only
         privileges -= {Grant(GLOBAL, GRANT_OPTION)}
     if is_literal:
-        privileges = frozenset(one if one.target.name else _without_wildcards(one) for one in privileges)
+        privileges = frozenset(
+            privilege if privilege.target.name else _without_wildcards(privilege) for privilege in privileges
+        )
     roles = frozenset((_role_name(role), is_admin) for role, is_admin in grants.roles.items())
     return Account(user=_role_name(name), privileges=privileges, roles=roles)
 
@@ -128,7 +132,7 @@ def _with_roles(user: Account, held: dict[Name, bool], active: Collection[Name])
     if len(names) < 2:
         return [replace(user, roles=roles, default_role="".join(names))]
     gathered = Account(
-        user=f"{user.user}_{user.host}_defaults", roles=frozenset((one, False) for one in names)
+        user=f"{user.user}_{user.host}_defaults", roles=frozenset((name, False) for name in names)
     )
     return [gathered, replace(user, roles=roles | {(gathered.user, False)}, default_role=gathered.user)]
 
@@ -143,7 +147,7 @@ def _role_name(name: Name) -> str:
 
 
 def _mandatory_roles(text: str) -> set[Name]:
-    parts = (one.partition("@") for one in text.split(",") if one.strip())
+    parts = (entry.partition("@") for entry in text.split(",") if entry.strip())
     return {(user.strip(" `'\""), host.strip(" `'\"") or "%") for user, _, host in parts}
 
 
@@ -163,18 +167,20 @@ def _users(server: Server, quoted: Callable[[Name], str]) -> Iterator[tuple[Name
 
 
 def _credentials(details: Row, row: Row) -> Credentials:
-    """row: of mysql.user. details: the same, overlaid with what only MariaDB's mysql.global_priv has."""
-    methods = [one or details for one in details.get("auth_or", [{}])]
+    """Read the credentials in a `row` of mysql.user. `details` is that row, overlaid with what only MariaDB's
+    mysql.global_priv has.
+    """
+    methods = [method or details for method in details.get("auth_or", [{}])]
     specified = [(word, row[column]) for word, column in _TLS.items() if row[column]]
     tls = {"": "NONE", "ANY": "SSL", "X509": "X509"}.get(row["ssl_type"] or "")
     lifetime = details.get("password_lifetime")
     return Credentials(
         methods=tuple(
             (
-                one.get("plugin") or "mysql_native_password",
-                one.get("authentication_string") or one.get("Password") or "",
+                method.get("plugin") or "mysql_native_password",
+                method.get("authentication_string") or method.get("Password") or "",
             )
-            for one in methods
+            for method in methods
         ),
         tls=((tls or "SSL", ""),) if tls or not specified else tuple(specified),
         limits=tuple(float(row.get(column) or 0) for column in LIMITS),

@@ -11,12 +11,12 @@ from .report import Report
 from .server import Server, is_stack, user_databases
 from .state import READ_ONLY, STATE, State, read_pairs
 from .stored import decode
-from .system import say
+from .system import log_line
 from .upkeep import begin_following
 
 
 def is_done(config: Config, member: Server, state: State) -> bool:
-    """Whether the cutover from this source is over, and nothing asks for replication to begin again."""
+    """Return whether the cutover from this source is over and nothing asks for replication to begin again."""
     is_asked = _token(member) or _is_another_source(config, state)
     return state.phase == "detached" and not is_asked
 
@@ -34,7 +34,7 @@ def after_cutover(member: Server, state: State) -> Report:
 
 
 def _token(member: Server) -> str:
-    """The token that the standby left when it made this cluster read-only."""
+    """Return the token that the standby left when it made this cluster read-only."""
     return (read_pairs(member, READ_ONLY) or {}).get("token", "")
 
 
@@ -58,7 +58,7 @@ def begin(config: Config, source: Server, member: Server, state: State, *, repla
         return Report(state="waiting", source=source.name)
     findings = examine(source, member, config.databases)
     clashes = [] if has_handed_over or replaces else collisions(source, member, config.databases)
-    problems = [one.text for one in (*findings, *clashes) if not one.is_warning]
+    problems = [finding.text for finding in (*findings, *clashes) if not finding.is_warning]
     dangers = objections(source, member, state, config.databases) if clashes or replaces else []
     if clashes and not dangers:
         problems.append("`galera-swarm recopy` deletes those databases on this cluster, and copies them.")
@@ -74,10 +74,10 @@ def begin(config: Config, source: Server, member: Server, state: State, *, repla
         hosts=list(config.source.hosts),
         wanted=sorted(config.databases),
         databases=user_databases(source, config.databases),
-        warnings=[one.text for one in findings if one.is_warning],
+        warnings=[finding.text for finding in findings if finding.is_warning],
     )
     if has_handed_over:
-        say(f"Following {source.name}, to which this cluster has handed over")
+        log_line(f"Following {source.name}, to which this cluster has handed over")
         handover = theirs["handover"]
         begin_following(member, state, Position(gtids=handover["position"]), handover["history"])
     else:
@@ -86,11 +86,14 @@ def begin(config: Config, source: Server, member: Server, state: State, *, repla
 
 
 def databases_to_copy(config: Config, source: Server, member: Server, state: State) -> list[str]:
-    """The databases to copy. The copy replaces them, so any added since the check must be empty here too."""
+    """Return the databases to copy.
+
+    The copy replaces them, so any added since the check must be empty here too.
+    """
     databases = user_databases(source, config.databases)
     new = [name for name in databases if name not in state.stored["databases"]]
     if clashes := collisions(source, member, new) if new else []:
-        raise ReplicationError(" ".join(one.text for one in clashes))
+        raise ReplicationError(" ".join(finding.text for finding in clashes))
     if dangers := objections(source, member, state, config.databases):
         raise ReplicationError(" ".join(dangers))
     state.set(databases=databases)

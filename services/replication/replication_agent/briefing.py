@@ -16,7 +16,9 @@ _ROLES = (
 
 
 def briefing(config: Config, source: Server, member: Server, *, is_managed: bool) -> list[str]:
-    """The text before the confirmation. is_managed: the cutover cannot set the source's variables."""
+    """Return the text before the confirmation. With `is_managed`, the cutover cannot set the source's
+    variables.
+    """
     lines = [f"{source.name} becomes read-only, its sessions are closed, and this cluster takes the writes."]
     if left := sorted({*user_databases(source, ())} - {*user_databases(source, config.databases)}):
         lines.append(
@@ -25,11 +27,11 @@ def briefing(config: Config, source: Server, member: Server, *, is_managed: bool
         )
     if accounts := privileged_accounts(source, is_managed=is_managed):
         lines.append(f"These accounts ignore read_only and can still write there: {', '.join(accounts)}")
-    return lines + [one.text for one in settings_findings(source, member)]
+    return lines + [finding.text for finding in settings_findings(source, member)]
 
 
 def privileged_accounts(source: Server, *, is_managed: bool = False) -> list[str]:
-    """The accounts that can write to the fenced source, as far as it shows them."""
+    """Return the accounts that can write to the fenced source, as far as it shows them."""
     if is_stack(source):
         return []
     if not source.is_mysql:
@@ -39,4 +41,4 @@ def privileged_accounts(source: Server, *, is_managed: bool = False) -> list[str
         found = readable(source, _GRANTEES + "('SUPER', 'CONNECTION_ADMIN')")
     else:
         found = []
-    return sorted(presentable(str(one["name"])) for one in found)
+    return sorted(presentable(str(row["name"])) for row in found)

@@ -52,17 +52,18 @@ class Column:
 
     @property
     def is_long(self) -> bool:
-        """Whether a value can be too long for the server's string functions (max_allowed_packet)."""
+        """Return whether a value can be too long for the server's string functions (max_allowed_packet)."""
         return self.kind.endswith(LONG_TYPES)
 
     @property
     def is_floating(self) -> bool:
-        """Whether it is a FLOAT or a DOUBLE."""
+        """Return whether it is a FLOAT or a DOUBLE."""
         return self.kind in ("float", "double")
 
     @property
     def is_numbered(self) -> bool:
-        """Whether it is an ENUM or SET that is copied by number, which also keeps an ENUM's error value.
+        """Return whether it is an ENUM or SET that is copied by number, which also keeps an ENUM's error
+        value.
 
         A definition shows characters outside the Basic Multilingual Plane as `?`. Such a column is copied by
         label, so that the member notices a label that it lacks.
@@ -70,7 +71,7 @@ class Column:
         return self.kind in ("enum", "set") and "?" not in self.declared
 
     def as_literal(self, end_of_time: str) -> str:
-        """An expression for its value as an SQL literal."""
+        """Return an expression for its value as an SQL literal."""
         name = identifier(self.name)
         if self.kind in _INTEGERS:
             return f"IFNULL({name} + 0, 'NULL')"
@@ -85,7 +86,10 @@ class Column:
 
 
 def quoted_bytes(value: str) -> str:
-    """An expression for a literal with a value's bytes. MySQL's QUOTE would convert a binary string."""
+    """Return an expression for a literal with a value's bytes.
+
+    MySQL's QUOTE would convert a binary string.
+    """
     return f"CAST(QUOTE(CONVERT(CAST({value} AS BINARY) USING latin1)) AS BINARY)"
 
 
@@ -100,12 +104,12 @@ class Table:
 
     @property
     def is_versioned(self) -> bool:
-        """Whether it keeps the history of its rows."""
-        return any(one.role == "ROW END" for one in self.columns)
+        """Return whether it keeps the history of its rows."""
+        return any(column.role == "ROW END" for column in self.columns)
 
     @property
     def every_row(self) -> str:
-        """What follows FROM: with the history, in the order of the primary key."""
+        """Return what follows FROM: with the history, in the order of the primary key."""
         return f"{self.name}{' FOR SYSTEM_TIME ALL' if self.is_versioned else ''} USE INDEX ()"
 
 
@@ -123,7 +127,7 @@ def read_catalog(server: Server, databases: Sequence[str]) -> Catalog:
     if "show_gipk_in_create_table_and_information_schema" in server.variables:
         server.rows("SET SESSION show_gipk_in_create_table_and_information_schema = 1")
     present = {name for (name,) in server.rows("SHOW DATABASES")}
-    catalog = Catalog([one for one in databases if one in present], [], {})
+    catalog = Catalog([database for database in databases if database in present], [], {})
     for database in catalog.databases:
         _add_tables(server, database, catalog)
         for select in _PROGRAMS:
@@ -133,8 +137,10 @@ def read_catalog(server: Server, databases: Sequence[str]) -> Catalog:
 
 
 def narrowed(server: Server, catalog: Catalog, names: Collection[Name]) -> Catalog:
-    """Only the objects with these names, and the triggers of such tables."""
-    databases = [one for one in catalog.databases if any(name.database == one for name in names)]
+    """Return only the objects with these names, and the triggers of such tables."""
+    databases = [
+        database for database in catalog.databases if any(name.database == database for name in names)
+    ]
     select = (
         "SELECT trigger_schema, trigger_name, event_object_table FROM information_schema.triggers"
         " WHERE trigger_schema = %s"
@@ -145,14 +151,16 @@ def narrowed(server: Server, catalog: Catalog, names: Collection[Name]) -> Catal
         for trigger, table in rows_of(server, database, select)
         if Name(database, table) in names
     }
-    items = [one for one in catalog.items if one.name in names or one in triggers]
-    return Catalog(databases, items, {name: one for name, one in catalog.tables.items() if name in names})
+    items = [item for item in catalog.items if item.name in names or item in triggers]
+    return Catalog(databases, items, {name: table for name, table in catalog.tables.items() if name in names})
 
 
 def rows_of(server: Server, database: str, select: str) -> Iterator[list[Any]]:
     """The first column is the database, which information_schema may compare without regard to case."""
     for row in server.rows(select, database):
-        first, *rest = (one.decode(errors="replace") if isinstance(one, bytes) else one for one in row)
+        first, *rest = (
+            value.decode(errors="replace") if isinstance(value, bytes) else value for value in row
+        )
         if first == database:
             yield rest
 
@@ -164,7 +172,7 @@ def _add_tables(server: Server, database: str, catalog: Catalog) -> None:
         " FROM information_schema.columns WHERE table_schema = %s ORDER BY ordinal_position"
     )
     for table, name, kind, extra, expression, declared in rows_of(server, database, select):
-        role = next((one for one in ("VIRTUAL", "STORED") if f"{one} GENERATED" in (extra or "")), "")
+        role = next((kind for kind in ("VIRTUAL", "STORED") if f"{kind} GENERATED" in (extra or "")), "")
         role = expression if expression in ("ROW START", "ROW END") else role
         columns.setdefault(table, []).append(Column(name, kind, role, declared))
     select = (

@@ -13,7 +13,7 @@ __all__ = ["Finding", "collisions", "examine"]
 
 
 def examine(source: Server, member: Server, wanted: Sequence[str]) -> list[Finding]:
-    """Every problem at once, errors first. wanted: the databases; empty for all."""
+    """Return every problem at once, errors first. `wanted` names the databases, or is empty for all."""
     cluster = read_cluster(member)
     if unfit := unfit_cluster(cluster):
         return [unfit]
@@ -26,7 +26,7 @@ def examine(source: Server, member: Server, wanted: Sequence[str]) -> list[Findi
 
 
 def collisions(source: Server, member: Server, wanted: Sequence[str]) -> list[Finding]:
-    """Databases to be copied that are not empty on the cluster."""
+    """Report databases to be copied that are not empty on the cluster."""
     names = occupied(member).intersection(user_databases(source, wanted))
     text = (
         f"These databases are not empty on the cluster, and the copy overwrites nothing: {listed(names)}."

@@ -94,7 +94,7 @@ def read_schema(source: Server, member: Server, wanted: Sequence[str], cluster: 
 
 
 def occupied(member: Server) -> set[str]:
-    """The member's databases that contain a table, a view, a routine or an event."""
+    """Return the member's databases that contain a table, a view, a routine or an event."""
     query = (
         "SELECT DISTINCT CAST(table_schema AS BINARY) FROM information_schema.tables"
         " UNION SELECT CAST(db AS BINARY) FROM mysql.proc UNION SELECT CAST(db AS BINARY) FROM mysql.event"
@@ -107,7 +107,7 @@ class _Reader:
         self.source, self.databases, self.cluster, self.schema = source, set(databases), cluster, schema
 
     def rows(self, view: str, database: str, columns: str, condition: str = "TRUE") -> list[tuple[Any, ...]]:
-        """Rows of a view of information_schema, which start with the column `database`."""
+        """Return the rows of a view of information_schema, which start with the column `database`."""
         listed = ", ".join(map(self.source.literal, sorted(self.databases)))
         query = f"SELECT {database}, {columns} FROM information_schema.{view}"
         found = self.source.rows(f"{query} WHERE {database} IN ({listed}) AND ({condition})")
@@ -207,7 +207,7 @@ class _Reader:
         present = member.rows("SELECT CONCAT(User, '@', Host) FROM mysql.global_priv")
         accounts = {*copied, *(str(name).removesuffix("@") for (name,) in present)}
         self.schema.bound_accounts.extend(
-            name for name, one in copied.items() if one.host and f"{one.user}@%" not in accounts
+            name for name, account in copied.items() if account.host and f"{account.user}@%" not in accounts
         )
         for view, prefix in _WITH_DEFINERS.items():
             for database, name, definer in self.rows(view, f"{prefix}_schema", f"{prefix}_name, definer"):
@@ -220,8 +220,8 @@ class _Reader:
         for kind in ("trigger", "event"):
             for database, name, definer in self.rows(f"{kind}s", f"{kind}_schema", f"{kind}_name, definer"):
                 if definer in present and not any(
-                    one.privilege in (kind.upper(), ALL) and one.target.covers(database)
-                    for one in present[definer].privileges
+                    privilege.privilege in (kind.upper(), ALL) and privilege.target.covers(database)
+                    for privilege in present[definer].privileges
                 ):
                     _add(self.schema.unprivileged, definer, f"{database}.{name}")
 
@@ -232,7 +232,7 @@ class _Reader:
                 _add(features, feature, _named(database, table))
         for database, table in set(self.rows("statistics", "table_schema", "table_name", _FULLTEXT)):
             shown = readable(self.source, f"SHOW CREATE TABLE {identifier(database)}.{identifier(table)}")
-            if any("/*!50100 WITH PARSER " in one["Create Table"] for one in shown):
+            if any("/*!50100 WITH PARSER " in row["Create Table"] for row in shown):
                 _add(features, "parser", _named(database, table))
         for view, owner, columns, condition in _EXPRESSIONS:
             for database, name, expression in self.rows(view, owner, columns, condition):
@@ -241,7 +241,9 @@ class _Reader:
 
 
 def called(expression: str | bytes, *, is_escaped: bool) -> set[str]:
-    """The built-in functions in an expression as MySQL prints it. is_escaped: printed as in a string."""
+    """Return the built-in functions in an expression as MySQL prints it. With `is_escaped`, it is printed as
+    in a string.
+    """
     text = expression.decode(errors="replace") if isinstance(expression, bytes) else expression
     tokens = list(words(re.sub(r"\\(.)", r"\1", text) if is_escaped else text))
     names = {word for word, following in pairwise(tokens) if following == "(" and word.isidentifier()}

@@ -95,7 +95,8 @@ def read_source(source: Server, wanted: Sequence[str]) -> Source:
         unlogged=[name for name in status[0].get("Binlog_Ignore_DB", "").split(",") if name],
         gtids=status[0].get("Executed_Gtid_Set", ""),
         upstream_ids=[
-            str(one.get("Master_Server_Id", one.get("Source_Server_Id"))) for one in upstreams(source)
+            str(upstream.get("Master_Server_Id", upstream.get("Source_Server_Id")))
+            for upstream in upstreams(source)
         ],
         rds_hours=float(hours[0]["value"] or 0) if hours else None,
         has_used_xa=source.status("Com_xa_start") not in ("", "0"),
@@ -104,14 +105,14 @@ def read_source(source: Server, wanted: Sequence[str]) -> Source:
 
 
 def upstreams(server: Server) -> list[dict[str, Any]]:
-    """The status of each connection by which it replicates, running or not."""
+    """Return the status of each connection by which it replicates, running or not."""
     if not server.is_mysql:
         return readable(server, "SHOW ALL SLAVES STATUS")
     return readable(server, "SHOW REPLICA STATUS" if server.version >= (8, 2) else "SHOW SLAVE STATUS")
 
 
 def readable(server: Server, statement: str) -> list[dict[str, Any]]:
-    """The statement's rows; none if the account may not run it."""
+    """Return the statement's rows; none if the account may not run it."""
     try:
         return server.records(statement)
     except SqlError as exc:

@@ -16,30 +16,32 @@ _INSTEAD = {
 
 
 def to_replicate(*, is_mysql: bool) -> tuple[str, ...]:
-    """The privileges for the check, the copy, the accounts and replication."""
+    """Return the privileges for the check, the copy, the accounts and replication."""
     monitor = ("REPLICATION CLIENT",) if is_mysql else ("BINLOG MONITOR", "SLAVE MONITOR")
     return (*_READ, "RELOAD", "PROCESS", "REPLICATION SLAVE", *monitor)
 
 
 def to_cut_over(*, is_mysql: bool) -> tuple[str, ...]:
-    """The privileges to set read_only and event_scheduler, and to close every account's sessions."""
+    """Return the privileges to set read_only and event_scheduler, and to close every account's sessions."""
     if is_mysql:
         return ("SYSTEM_VARIABLES_ADMIN", "CONNECTION_ADMIN", "SYSTEM_USER")
     return ("READ_ONLY ADMIN", "CONNECTION ADMIN", "SUPER")
 
 
 def to_release_tables(*, is_mysql: bool) -> tuple[str, ...]:
-    """The privileges to unlock each table once it has been read (snapshot.allow_releasing)."""
+    """Return the privileges to unlock each table once it has been read (snapshot.allow_releasing)."""
     return () if is_mysql else ("BINLOG ADMIN",)
 
 
 def grant_statement(privileges: Sequence[str], account: str) -> str:
-    """A global GRANT. account: already quoted."""
+    """Return a global GRANT. `account` is already quoted."""
     return f"GRANT {', '.join(privileges)} ON *.* TO {account}"
 
 
 def missing(needed: Sequence[str], held: Grants, wanted: Collection[str]) -> list[str]:
-    """The privileges in `needed` that the account lacks. wanted: the databases; empty for all."""
+    """Return the privileges in `needed` that the account lacks. `wanted` names the databases, or is empty for
+    all.
+    """
     everywhere = {grant.privilege for grant in held.privileges if grant.target == GLOBAL}
 
     def is_held_on(database: str, privilege: str) -> bool:

@@ -25,12 +25,12 @@ class Finding:
 
 
 def listed(names: Iterable[str]) -> str:
-    """Every name: nothing else lists them for the operator."""
+    """List every name, since nothing else lists them for the operator."""
     return ", ".join(map(presentable, sorted(set(names))))
 
 
 def unfit_cluster(cluster: Cluster) -> Finding | None:
-    """Whether the cluster cannot replicate from any source."""
+    """Return whether the cluster cannot replicate from any source."""
     if not cluster.is_mysql and cluster.version >= (10, 11):
         return None
     return Finding(
@@ -39,7 +39,7 @@ def unfit_cluster(cluster: Cluster) -> Finding | None:
 
 
 def server_findings(source: Source, cluster: Cluster, wanted: Iterable[str]) -> Iterator[Finding]:
-    """The findings that do not depend on tables."""
+    """Yield the findings that do not depend on tables."""
     yield from _versions(source, cluster)
     yield from _binary_log(source)
     yield from _retention(source)
@@ -205,7 +205,10 @@ def _identities(source: Source, cluster: Cluster) -> Iterator[Finding]:
     if not source.is_stack:
         # What has the cluster's server id came from the cluster, while this server followed it.
         logged = (gtid.strip().split("-") for gtid in theirs.get("gtid_binlog_state", "").split(",") if gtid)
-        domains |= {theirs.get("gtid_domain_id"), *(one[0] for one in logged if one[1] != ours["server_id"])}
+        domains |= {
+            theirs.get("gtid_domain_id"),
+            *(gtid[0] for gtid in logged if gtid[1] != ours["server_id"]),
+        }
     for name in ("wsrep_gtid_domain_id", "gtid_domain_id"):
         if ours[name] in domains:
             yield Finding(
@@ -225,7 +228,9 @@ def _access(source: Source, wanted: list[str]) -> Iterator[Finding]:
         if source.is_mysql and (
             is_read_only or not privileges.missing(["LOCK TABLES"], source.grants, wanted)
         ):
-            lacking = [one for one in lacking if one != "RELOAD"]  # snapshot.py does without the global lock
+            lacking = [
+                privilege for privilege in lacking if privilege != "RELOAD"
+            ]  # snapshot.py does without the global lock
         if lacking and not (is_read_only and needed is privileges.to_cut_over):
             managed = " Or make the source read-only yourself before the cutover." * (
                 needed is privileges.to_cut_over
@@ -243,13 +248,13 @@ def _access(source: Source, wanted: list[str]) -> Iterator[Finding]:
 
 
 def _agreement(source: Source, cluster: Cluster) -> Iterator[Finding]:
-    theirs, ours = (one.variables["lower_case_table_names"] for one in (source, cluster))
+    theirs, ours = (side.variables["lower_case_table_names"] for side in (source, cluster))
     if (theirs == "0") != (ours == "0"):
         yield Finding(
             f"lower_case_table_names is {theirs} on the source and {ours} on the cluster. Create the cluster"
             f" with lower_case_table_names={min(int(theirs), 1)} in database.myCnf."
         )
-    theirs, ours = (one.variables["max_allowed_packet"] for one in (source, cluster))
+    theirs, ours = (side.variables["max_allowed_packet"] for side in (source, cluster))
     if int(theirs) > int(ours):
         yield Finding(
             f"The source accepts larger rows and statements than the cluster's max_allowed_packet of {ours}."

@@ -47,7 +47,7 @@ _OTHER_TYPES = {"json": "LONGTEXT", "geomcollection": "GEOMETRY"}
 
 
 def schema_findings(schema: Schema, *, is_stack: bool = False) -> Iterator[Finding]:
-    """One finding for each kind of problem, however many tables have it."""
+    """Yield one finding for each kind of problem, however many tables have it."""
     for engine, names in sorted(schema.engines.items()):
         yield _rebuild(schema, f"Tables with {engine} instead of InnoDB", names, statements.to_innodb)
     for feature, names in sorted(schema.features.items()):
@@ -116,7 +116,7 @@ def _of_feature(schema: Schema, feature: str, names: list[str]) -> Finding:
 
 
 def _rebuild(schema: Schema, what: str, names: list[str], fix: Callable[[Shape], str]) -> Finding:
-    """A new engine or a numbered key. MariaDB refuses both for a system-versioned table."""
+    """Return a new engine or a numbered key. MariaDB refuses both for a system-versioned table."""
     text = f"{what}: {listed(names)}."
     if schema.is_galera:
         return Finding(f"{text} {_ON_GALERA}")

@@ -25,25 +25,27 @@ _RECENT = slice(-4, None)
 
 
 def settings_findings(source: Server, member: Server) -> list[Finding]:
-    """One warning, with the lines for `database.myCnf`."""
+    """Return one warning, with the lines for `database.myCnf`."""
     differences = [*_zone(source, member), *unequal_settings(source.variables, member.variables)]
     if not differences:
         return []
     text = (
-        f"Applications will notice these after the cutover: {'; '.join(one for one, _ in differences)}."
+        f"Applications will notice these after the cutover: {'; '.join(text for text, _ in differences)}."
         " To keep the source's, add these lines to database.myCnf and run `galera-swarm up`:"
     )
     return [Finding("\n".join([text, "[mysqld]", *(line for _, line in differences)]), is_warning=True)]
 
 
 def unequal_settings(theirs: Mapping[str, str], ours: Mapping[str, str]) -> Iterator[tuple[str, str]]:
-    """Each difference in words, and as a line of an option file."""
+    """Yield each difference in words, and as a line of an option file."""
     for names in _SETTINGS:
-        wanted, found = (next((side[one] for one in names if one in side), None) for side in (theirs, ours))
+        wanted, found = (
+            next((side[name] for name in names if name in side), None) for side in (theirs, ours)
+        )
         if wanted is None or found is None:
             continue
         if _meaning(wanted) != _meaning(found):
-            value = ",".join(one for one in wanted.split(",") if one != "TIME_TRUNCATE_FRACTIONAL")
+            value = ",".join(mode for mode in wanted.split(",") if mode != "TIME_TRUNCATE_FRACTIONAL")
             yield f"{names[0]} is '{wanted}' on the source and '{found}' here", f"{names[0]}='{value}'"
 
 
@@ -52,13 +54,13 @@ def _meaning(value: str) -> set[str]:
 
 
 def _zone(source: Server, member: Server) -> Iterator[tuple[str, str]]:
-    names = [one.variables["time_zone"] for one in (source, member)]
+    names = [side.variables["time_zone"] for side in (source, member)]
     theirs, ours = offsets(source, names[0])[_RECENT], offsets(member, names[1])[_RECENT]
     if theirs == ours:
         return
     shown = [
-        f"{name} ({one.variables['system_time_zone']})" if name == SYSTEM else name
-        for name, one in zip(names, (source, member), strict=True)
+        f"{name} ({side.variables['system_time_zone']})" if name == SYSTEM else name
+        for name, side in zip(names, (source, member), strict=True)
     ]
     words, value = f"time_zone is {shown[0]} on the source and {shown[1]} here", names[0]
     if value == SYSTEM and len(set(theirs)) == 1:

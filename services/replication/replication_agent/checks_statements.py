@@ -51,7 +51,7 @@ def drop_history(table: Shape) -> str:
 
 
 def convert_table(table: Shape) -> str:
-    """To a collation that MySQL and every MariaDB have."""
+    """Convert the table to a collation that MySQL and every MariaDB have."""
     return f"{_VERSIONED * table.is_versioned}ALTER TABLE {table.name} CONVERT TO {_COLLATION};"
 
 

@@ -21,7 +21,7 @@ from .replica import Replica
 from .server import Server, user_databases
 from .state import READ_ONLY, State, make_writable, read_pairs
 from .stored import remedy
-from .system import say
+from .system import log_line
 from .upkeep import checkpoint, resume_point
 from .verification import Verification, way_out
 
@@ -41,13 +41,15 @@ def _describe(call: _Call) -> int:
     call.control.close()
     with call.config.source.connect(60) as source:
         fence = plan_fence(source, call.config.source)
-        say("\n".join(briefing(call.config, source, call.member, is_managed=fence.get("is_managed", False))))
+        log_line(
+            "\n".join(briefing(call.config, source, call.member, is_managed=fence.get("is_managed", False)))
+        )
     return 0
 
 
 def _cutover(call: _Call) -> int:
     if call.state.phase == "detached" and read_pairs(call.member, READ_ONLY) is None:
-        say("The cutover has been done already.")
+        log_line("The cutover has been done already.")
         report_writable(call.config)
         return 0
     _require_running(call)
@@ -83,7 +85,7 @@ def _recopy(call: _Call) -> int:
     if report.state == "refused":
         raise ReplicationError("\n".join(["Nothing was changed:", *report.problems]))
     Replica(call.member).reset()
-    say("The source will be copied again; `galera-swarm status` shows the progress.")
+    log_line("The source will be copied again; `galera-swarm status` shows the progress.")
     return 0
 
 
@@ -97,7 +99,7 @@ def _recopy_tables(call: _Call) -> int:
         raise ReplicationError(message)
     with call.config.source.connect(60) as source:
         databases = sorted({*user_databases(source, call.config.databases), *state.stored["databases"]})
-        known = {one.name for side in (source, call.member) for one in read_catalog(side, databases).items}
+        known = {item.name for side in (source, call.member) for item in read_catalog(side, databases).items}
         blamed = [*(needed["tables"] if needed else ()), *state.repaired_tables]
         names = [_named(text, known, databases, blamed, replica.error) for text in call.options.table]
         every = sorted(repair.with_dependents(names, source, call.member))
@@ -108,14 +110,14 @@ def _recopy_tables(call: _Call) -> int:
     repair.request(state, names, compares=call.options.differing)
     state.set(asked=time.time())
     what = [*map(str, every), *["whatever differs"] * call.options.differing]
-    say(f"This will be copied again: {', '.join(what)}. `galera-swarm status` shows the progress.")
+    log_line(f"This will be copied again: {', '.join(what)}. `galera-swarm status` shows the progress.")
     return 0
 
 
 def _named(text: str, known: set[Name], databases: Sequence[str], blamed: Sequence[str], error: str) -> Name:
     """A table that neither side has any more may still be the one that stopped replication."""
     database, _, name = text.partition(".")
-    found = [one for one in known if ".".join(one) == text]
+    found = [name for name in known if ".".join(name) == text]
     if found or (database in databases and name and (text in blamed or name in error)):
         return found[0] if found else Name(database, name)
     message = f"no replicated database has a table {text}; name it as DATABASE.TABLE. Nothing was changed"
@@ -127,7 +129,7 @@ def _compare(call: _Call) -> int:
     _require_running(call)
     verification = Verification(call.config, call.member, call.control)
     found = verification.compare()
-    say("\n".join([*found.differences, *way_out(found), verification.verdict(found)]))
+    log_line("\n".join([*found.differences, *way_out(found), verification.verdict(found)]))
     return DIFFERENT if found.differing else int(bool(found.undecided))
 
 
@@ -153,7 +155,7 @@ _COMMANDS = {
 
 
 def run(config: Config, options: Namespace) -> int:
-    """The exit status of a command."""
+    """Return the exit status of a command."""
     with config.member.connect() as member, Control(config, member) as control:
         if options.attended:
             control.exit_on_disconnect()
@@ -166,7 +168,7 @@ def run(config: Config, options: Namespace) -> int:
 
 
 def main() -> int:
-    """`main.py COMMAND [OPTION…]`."""
+    """Run `main.py COMMAND [OPTION…]`."""
     parser = ArgumentParser()
     parser.add_argument("command", choices=["serve", *_COMMANDS])
     parser.add_argument("--table", action="append", default=[])

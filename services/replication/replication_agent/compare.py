@@ -59,7 +59,7 @@ def compare(
     databases: Sequence[str],
     catch_up: Callable[[Position], None],
     resume: Callable[[], None],
-    say: Callable[[str], None],
+    progress: Callable[[str], None],
     *,
     others: Sequence[Server] = (),
     only: Callable[[Name], bool] = lambda _: True,
@@ -82,12 +82,16 @@ def compare(
             ours = [_read_side(server, databases) for server in members]
         finally:
             resume()
-        findings = {item: one for item, one in _compare_definitions(theirs, ours).items() if only(item.name)}
-        read_at = {item.name: listed_at for item, one in findings.items() if one.differences}
+        findings = {
+            item: differences
+            for item, differences in _compare_definitions(theirs, ours).items()
+            if only(item.name)
+        }
+        read_at = {item.name: listed_at for item, finding in findings.items() if finding.differences}
         names = [name for name in theirs.catalog.tables if only(name)]
         with ThreadPoolExecutor(len(members)) as pool:
             for number, name in enumerate(names, start=1):
-                say(f"comparing {name} ({number} of {len(names)})")
+                progress(f"comparing {name} ({number} of {len(names)})")
                 _compare_rows(pool, name, theirs, ours, findings[Item("TABLE", name)])
                 read_at[name] = log_end(source)  # DDL reaches the members only through that log
         for server in members:
@@ -114,29 +118,29 @@ def _read_side(server: Server, databases: Sequence[str]) -> _Side:
 
 def _summary(findings: Mapping[Item, _Finding], members: int) -> Comparison:
     texts = []
-    for item, one in findings.items():
-        texts += [f"{item} was not compared{one.doubt}"] if one.doubt else []
-        for text, names in one.differences.items():
+    for item, finding in findings.items():
+        texts += [f"{item} was not compared{finding.doubt}"] if finding.doubt else []
+        for text, names in finding.differences.items():
             where = "in the cluster" if len(names) == members else f"on {', '.join(names)}"
             texts.append(text.replace(_WHERE, where).replace("differ in the cluster", "differ"))
-    rows = {item.name: one.rows for item, one in findings.items() if one.rows is not None}
+    rows = {item.name: finding.rows for item, finding in findings.items() if finding.rows is not None}
     return Comparison(
         tables=len(rows),
         rows=sum(rows.values()),
         differences=texts,
-        differing={item.name for item, one in findings.items() if one.differences},
-        undecided={item.name for item, one in findings.items() if one.doubt},
+        differing={item.name for item, finding in findings.items() if finding.differences},
+        undecided={item.name for item, finding in findings.items() if finding.doubt},
     )
 
 
 def checksum_query(table: Table, names: Sequence[str]) -> str:
-    """The number of rows and the sum of their hashes, over these columns."""
-    columns = {one.name: one for one in table.columns}
+    """Return the number of rows and the sum of their hashes, over these columns."""
+    columns = {column.name: column for column in table.columns}
     return f"SELECT COUNT(*), {sum_of_rows(_hashed(columns[name]) for name in names)} FROM {table.every_row}"
 
 
 def _hashed(column: Column) -> str:
-    """An expression for a column's value that is the same on every version and flavor."""
+    """Return an expression for a column's value that is the same on every version and flavor."""
     if column.is_long or column.is_floating:
         return hashed_value(column.name, column.kind)
     if column.kind in ("enum", "set"):
@@ -150,14 +154,14 @@ def _one_sided(what: object, *, is_on_source: bool) -> str:
 
 def _items(catalog: Catalog, databases: Sequence[str]) -> set[Item]:
     """A database that only one side has stands for all its objects."""
-    own = {Item("DATABASE", Name(one, "")) for one in catalog.databases}
-    return own | {one for one in catalog.items if one.name.database in databases}
+    own = {Item("DATABASE", Name(database, "")) for database in catalog.databases}
+    return own | {item for item in catalog.items if item.name.database in databases}
 
 
 def _compare_definitions(theirs: _Side, ours: Sequence[_Side]) -> dict[Item, _Finding]:
-    """A finding for every object."""
+    """Return a finding for every object."""
     every = {item for side in (theirs, *ours) for item in _items(side.catalog, side.catalog.databases)}
-    findings = {item: _Finding() for item in sorted(every, key=lambda one: (one.kind == "TABLE", one))}
+    findings = {item: _Finding() for item in sorted(every, key=lambda item: (item.kind == "TABLE", item))}
     for side in ours:
         wanted, found = (
             _items(theirs.catalog, side.catalog.databases),
@@ -170,7 +174,9 @@ def _compare_definitions(theirs: _Side, ours: Sequence[_Side]) -> dict[Item, _Fi
                 expected = theirs.definitions.get(item, {})
                 if theirs.server.is_mysql:  # what it words differently has to be the same on all members
                     first = ours[0].definitions.get(item, {})
-                    expected = expected | {part: one for part, one in first.items() if not part.is_portable}
+                    expected = expected | {
+                        part: checksum for part, checksum in first.items() if not part.is_portable
+                    }
                 texts = list(_unequal_parts(item, expected, side.definitions.get(item, {})))
             for text in dict.fromkeys(texts):
                 findings[item].differences[text].append(side.server.name)
@@ -180,15 +186,21 @@ def _compare_definitions(theirs: _Side, ours: Sequence[_Side]) -> dict[Item, _Fi
 def _unequal_parts(
     item: Item, expected: Mapping[Part, list[str]], found: Mapping[Part, list[str]]
 ) -> Iterator[str]:
-    columns = {one for one in expected if one in found and one.is_portable and one.label.startswith("column")}
-    if [one for one in expected if one in columns] != [one for one in found if one in columns]:
+    columns = {
+        definition
+        for definition in expected
+        if definition in found and definition.is_portable and definition.label.startswith("column")
+    }
+    if [definition for definition in expected if definition in columns] != [
+        column for column in found if column in columns
+    ]:
         yield f"the columns of {item} have another order {_WHERE}"
     for part in sorted({*expected, *found}):
         what = f"{part.label} of {item}" if part.label else item
         if part.label and (part not in expected or part not in found):
             yield _one_sided(what, is_on_source=part in expected)
         elif expected.get(part) != found.get(part):
-            ours, theirs = (excerpt("; ".join(one.get(part, []))) for one in (found, expected))
+            ours, theirs = (excerpt("; ".join(side.get(part, []))) for side in (found, expected))
             yield f"{what} is defined differently {_WHERE}: ({ours}) instead of ({theirs})"
 
 
@@ -196,27 +208,28 @@ def _compare_rows(
     pool: ThreadPoolExecutor, name: Name, theirs: _Side, ours: Sequence[_Side], finding: _Finding
 ) -> None:
     """Compares checksums on all servers at once, over the columns that all have."""
-    table, sides = theirs.catalog.tables[name], [one for one in ours if name in one.catalog.tables]
+    table, sides = theirs.catalog.tables[name], [side for side in ours if name in side.catalog.tables]
     if not sides:
         return
     if table.engine != "InnoDB":
         finding.doubt = ", because only InnoDB tables have a snapshot"
         return
-    present = [{column.name for column in one.catalog.tables[name].columns} for one in sides]
+    present = [{column.name for column in side.catalog.tables[name].columns} for side in sides]
     common = [
-        one.name
-        for one in table.columns
-        if one.role != "VIRTUAL" and all(one.name in names for names in present)
+        column.name
+        for column in table.columns
+        if column.role != "VIRTUAL" and all(column.name in names for names in present)
     ]
     running = [
-        pool.submit(_checksum, one.server, checksum_query(one.catalog.tables[name], common)) for one in sides
+        pool.submit(_checksum, side.server, checksum_query(side.catalog.tables[name], common))
+        for side in sides
     ]
     try:
         expected = _checksum(theirs.server, checksum_query(table, common))
-        results = [one.result() for one in running]
+        results = [future.result() for future in running]
     except BaseException:
-        for one in sides:
-            interrupt(one.server)
+        for other in sides:
+            interrupt(other.server)
         raise
     for side, found in zip(sides, results, strict=True):
         if isinstance(expected, SqlError) or isinstance(found, SqlError):

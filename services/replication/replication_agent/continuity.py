@@ -22,8 +22,11 @@ _FIRST_OFFSET = 4
 
 
 def newest_log(source: Server) -> LogFile | None:
-    """The source's newest log file. None for a Galera node, which loses nothing in a restart, and where the
-    next session may reach another node."""
+    """Return the source's newest log file.
+
+    None for a Galera node, which loses nothing in a restart, and where the next session may reach another
+    node.
+    """
     if source.variables.get("wsrep_on") == "ON":
         return None
     name = _files(source)[-1]
@@ -62,13 +65,13 @@ def require_same_log(source: Server, known: LogFile | None) -> None:
 def _require_cluster_position(source: Server, applied: Position) -> None:
     """A Galera cluster goes back when it is bootstrapped from a node that lagged."""
     domain = int(source.variables["wsrep_gtid_domain_id"])
-    theirs, ours = (by_domain(one.gtids).get(domain) for one in (current_position(source), applied))
+    theirs, ours = (by_domain(position.gtids).get(domain) for position in (current_position(source), applied))
     if theirs and ours and not has_reached(theirs, ours):
         raise _went_back(source, Position(gtids=theirs), applied)
 
 
 def _includes(later: Position, earlier: Position) -> bool:
-    """Whether the first position is the second or comes after it."""
+    """Return whether the first position is the second or comes after it."""
     return later.order >= earlier.order if earlier.file else has_reached(later.gtids, earlier.gtids)
 
 

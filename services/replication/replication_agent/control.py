@@ -32,7 +32,7 @@ class Control(ExitStack):
         return State(self._member)
 
     def take_running(self) -> State:
-        """As `take`, once this member's replica runs again."""
+        """Act like `take`, once this member's replica runs again."""
         deadline = time.monotonic() + _RESTART_SECONDS
         while True:
             state, replica = self.take(), Replica(self._member)

@@ -74,16 +74,16 @@ def copy_databases(
     Events arrive disabled. `progress` is called every second in the calling thread, and stops the copy by
     raising. DDL on a table that is still to be read raises ReplicationError; later DDL is replicated.
     """
-    crew = _Crew()
-    copy = _Copy(crew, partial(crew.open, connect_source), partial(crew.open, connect_member))
+    workers = _Workers()
+    copy = _Copy(workers, partial(workers.open, connect_source), partial(workers.open, connect_member))
     try:
-        crew.start(partial(copy.run, databases, selection))
-        while not crew.stopped.wait(1):
+        workers.start(partial(copy.run, databases, selection))
+        while not workers.stopped.wait(1):
             progress(copy.progress)
     finally:
-        crew.stop()
+        workers.stop()
     if copy.position is None:
-        raise crew.failures[0]
+        raise workers.failures[0]
     progress(copy.progress)
     return copy.position
 
@@ -92,7 +92,7 @@ class _StoppedError(Exception):
     """Another thread has ended the copy."""
 
 
-class _Crew:
+class _Workers:
     """Threads and their sessions. All of them stop when the first thread returns or fails."""
 
     def __init__(self) -> None:
@@ -140,8 +140,8 @@ class _Crew:
 class _Copy:
     """One run of a copy. position: set once it is complete."""
 
-    def __init__(self, crew: _Crew, open_source: Connect, open_member: Connect) -> None:
-        self._crew, self._open_source, self._open_member = crew, open_source, open_member
+    def __init__(self, workers: _Workers, open_source: Connect, open_member: Connect) -> None:
+        self._workers, self._open_source, self._open_member = workers, open_source, open_member
         self._batches = queue.Queue[Batch](LOADERS)
         self._loaded = threading.Semaphore(0)
         self._locked: list[Name] = []
@@ -153,7 +153,7 @@ class _Copy:
         source, member = self._open_source(), self._open_member()
         can_release = allow_releasing(source)
         position, start = locate_snapshot(source, databases)
-        self._crew.start(partial(self._watch, start))
+        self._workers.start(partial(self._watch, start))
         catalog = read_catalog(source, databases)
         for absent in set(databases) - set(catalog.databases):
             message = (
@@ -165,16 +165,22 @@ class _Copy:
             check_table(table, member)
         zones = read_zones(source, member)
         definitions = read_definitions(source, catalog, zones)
-        builder = Builder(member, [one for one in definitions if not selection or one.item.name.name])
+        builder = Builder(
+            member, [definition for definition in definitions if not selection or definition.item.name.name]
+        )
         empty = _empty_tables(source, catalog) if can_release else []
-        defined = selection.names if selection else (Name(one, "") for one in databases)
+        defined = selection.names if selection else (Name(database, "") for database in databases)
         read_at = dict.fromkeys([*defined, *empty], log_end(source))
         release_tables(source)
         self._unread = frozenset(catalog.tables) - {*empty}
-        self._locked = [] if can_release else [one.item.name for one in definitions if one.afterwards]
-        self.progress = Progress(0, sum(one.size for one in catalog.tables.values()), "")
+        self._locked = (
+            []
+            if can_release
+            else [definition.item.name for definition in definitions if definition.afterwards]
+        )
+        self.progress = Progress(0, sum(table.size for table in catalog.tables.values()), "")
         if selection:
-            self._crew.check()
+            self._workers.check()
             selection.make_room(position)
         builder.before_rows()
         read_at |= self._copy_rows(source, member, catalog, can_release=can_release)
@@ -185,13 +191,16 @@ class _Copy:
     def _copy_rows(
         self, source: Server, member: Server, catalog: Catalog, *, can_release: bool
     ) -> dict[Name, Coordinates]:
-        """Small tables first, so that few are exposed to DDL for long. Returns the log's end after each."""
+        """Copy small tables first, so that few are exposed to DDL for long.
+
+        Returns the log's end after each.
+        """
         own = Loader(self._open_member())
         for _ in range(LOADERS):
-            self._crew.start(self._load)
+            self._workers.start(self._load)
         read_at, queued = {}, 0
         for table in sorted(
-            map(catalog.tables.__getitem__, self._unread), key=lambda one: (one.size, one.name)
+            map(catalog.tables.__getitem__, self._unread), key=lambda table: (table.size, table.name)
         ):
             self._locked = [table.name] if can_release else [*self._locked, table.name]
             try:
@@ -208,7 +217,7 @@ class _Copy:
         self._locked = []
         for _ in range(queued):
             while not self._loaded.acquire(timeout=_POLL_SECONDS):
-                self._crew.check()
+                self._workers.check()
         self.progress = Progress(self.progress.done_bytes, self.progress.done_bytes, "")
         return read_at
 
@@ -231,13 +240,13 @@ class _Copy:
 
     def _queue(self, batch: Batch) -> None:
         while True:
-            self._crew.check()
+            self._workers.check()
             with suppress(queue.Full):
                 return self._batches.put(batch, timeout=_POLL_SECONDS)
 
     def _load(self) -> None:
         loader = Loader(self._open_member())
-        while not self._crew.stopped.is_set():
+        while not self._workers.stopped.is_set():
             with suppress(queue.Empty):
                 loader.load(self._batches.get(timeout=_POLL_SECONDS))
                 self._loaded.release()
@@ -245,10 +254,14 @@ class _Copy:
     def _watch(self, start: Coordinates) -> None:
         """Ends the copy when DDL has spoiled it, or waits for it: the source's writes queue behind that."""
         source, suspects, due = self._open_source(), set[Name](), time.monotonic() + _LOG_SECONDS
-        while not self._crew.stopped.wait(1):
+        while not self._workers.stopped.wait(1):
             waiting = [Statement(db or "", _as_bytes(text)) for db, text in source.rows(_WAITING)]
             wanted = {
-                name: one for one in waiting if one.is_ddl for name in self._locked if one.may_change(*name)
+                name: statement
+                for statement in waiting
+                if statement.is_ddl
+                for name in self._locked
+                if statement.may_change(*name)
             }
             for name in sorted(suspects.intersection(wanted)):
                 raise _changed(name, wanted[name])
@@ -261,7 +274,10 @@ class _Copy:
 
 
 def _empty_tables(source: Server, catalog: Catalog) -> list[Name]:
-    """The empty tables. They are read first, since jobs drop and create scratch tables all the time."""
+    """Create the empty tables.
+
+    They are read first, since jobs drop and create scratch tables all the time.
+    """
     found = []
     for table in catalog.tables.values():
         if table.size <= _ONE_PAGE and not source.rows(f"SELECT 1 FROM {table.every_row} LIMIT 1"):

@@ -49,45 +49,53 @@ class Batch:
 
 
 def copied_columns(table: Table) -> tuple[list[Column], list[Column]]:
-    """The short columns, which the source formats, and the long ones, which it sends as they are."""
-    columns = [one for one in table.columns if one.role not in ("VIRTUAL", "STORED")]
-    return [one for one in columns if not one.is_long], [one for one in columns if one.is_long]
+    """Return the short columns, which the source formats, and the long ones, which it sends as they are."""
+    columns = [column for column in table.columns if column.role not in ("VIRTUAL", "STORED")]
+    return [column for column in columns if not column.is_long], [
+        column for column in columns if column.is_long
+    ]
 
 
 def select_rows(table: Table, member: Server) -> str:
-    """The query for `batches`."""
+    """Return the query for `batches`."""
     short, long = copied_columns(table)
     end, is_local = END_OF_TIME[member.version >= (11, 5)], computes_local_times(table)
     literals = ", ',', ".join(
-        _instant(one) if is_local and one.kind == "timestamp" else one.as_literal(end) for one in short
+        _instant(column) if is_local and column.kind == "timestamp" else column.as_literal(end)
+        for column in short
     )
-    values = [f"CONCAT({literals})" if short else "''", *(identifier(one.name) for one in long)]
-    order = row_order(one.name for one in table.columns)
+    values = [f"CONCAT({literals})" if short else "''", *(identifier(column.name) for column in long)]
+    order = row_order(column.name for column in table.columns)
     return f"SELECT {', '.join(values)} FROM {table.every_row}{order}"
 
 
 def computes_local_times(table: Table) -> bool:
-    """Whether a generated column may depend on the time zone. Such rows are loaded in the cluster's zone."""
-    has_instants = any(one.kind == "timestamp" for one in table.columns)
-    return has_instants and not table.is_versioned and any(one.role == "STORED" for one in table.columns)
+    """Return whether a generated column may depend on the time zone.
+
+    Such rows are loaded in the cluster's zone.
+    """
+    has_instants = any(column.kind == "timestamp" for column in table.columns)
+    return (
+        has_instants and not table.is_versioned and any(column.role == "STORED" for column in table.columns)
+    )
 
 
 def _instant(column: Column) -> str:
-    """As `as_literal`, but with the same meaning in every time zone."""
+    """Return an expression like `as_literal`, but with the same meaning in every time zone."""
     seconds = f"UNIX_TIMESTAMP({identifier(column.name)})"
     return f"IF({seconds} > 0, CONCAT('FROM_UNIXTIME(', {seconds}, ')'), {column.as_literal('')})"
 
 
 def needs_order(table: Table) -> bool:
-    """Whether its rows have to be loaded one after the other."""
-    return bool(row_order(one.name for one in table.columns))
+    """Return whether its rows have to be loaded one after the other."""
+    return bool(row_order(column.name for column in table.columns))
 
 
 def check_table(table: Table, member: Server) -> None:
     """Raises ReplicationError if its rows cannot be copied exactly."""
     if table.engine != "InnoDB":
         problem = f"has no consistent snapshot (engine {table.engine or 'unknown'}); convert it to InnoDB"
-    elif any(one.role == "ROW END" and one.kind != "timestamp" for one in table.columns):
+    elif any(column.role == "ROW END" and column.kind != "timestamp" for column in table.columns):
         problem = "is versioned by transaction IDs, which mean nothing on another server; use timestamps"
     elif table.is_versioned and not _takes_history(member):
         problem = "has a history, which needs MariaDB 10.11 and secure_timestamp=NO in the cluster"
@@ -102,7 +110,9 @@ def _takes_history(member: Server) -> bool:
 
 
 def batches(table: Table, rows: Iterable[bytes], packet: int) -> Iterator[Batch]:
-    """rows: the raw result of `select_rows`. packet: the member's max_allowed_packet."""
+    """Split `rows`, the raw result of `select_rows`, into batches. `packet` is the member's
+    max_allowed_packet.
+    """
     limit, large = min(_BATCH_BYTES, packet // 4), min(_LARGE_BYTES, packet // 4)
     is_formatted = not copied_columns(table)[1]
     pending: list[bytes] = []
@@ -150,7 +160,7 @@ class Loader:
     def load(self, batch: Batch) -> None:
         """Raises ReplicationError unless every value is stored as it is."""
         short, long = copied_columns(batch.table)
-        names = ",".join(identifier(one.name) for one in (*short, *long))
+        names = ",".join(identifier(column.name) for column in (*short, *long))
         try:
             values = self._send_in_pieces(batch) if batch.large else batch.values
             prefix = self._in_local_time if computes_local_times(batch.table) else ""
@@ -195,7 +205,9 @@ class Loader:
 
 def _check_warnings(table: Table, warnings: Iterable[str]) -> None:
     """A strict sql_mode would also refuse an ENUM's error value, and what a generated column warns of."""
-    harmless = {one.name for one in table.columns if one.is_numbered or one.role in ("VIRTUAL", "STORED")}
+    harmless = {
+        column.name for column in table.columns if column.is_numbered or column.role in ("VIRTUAL", "STORED")
+    }
     for text in warnings:
         if (found := _OF_A_COLUMN.search(text)) and (found[1] or found[2]) not in harmless:
             message = (

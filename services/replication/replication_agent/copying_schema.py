@@ -51,15 +51,16 @@ class Definition:
 def read_definitions(source: Server, catalog: Catalog, zones: Zones | None = None) -> list[Definition]:
     """Reads the databases' and then the objects' definitions. The session's results stay unconverted."""
     source.rows("SET SESSION sql_quote_show_create = 1")
-    databases = [Item("DATABASE", Name(one, "")) for one in catalog.databases]
+    databases = [Item("DATABASE", Name(database, "")) for database in catalog.databases]
     definitions = [_read(source, item) for item in (*databases, *catalog.items)]
     source.rows("SET SESSION character_set_results = binary, sql_mode = ''")
-    for one in definitions:
-        if zones and (zone := one.settings.get("time_zone")):
-            one.settings["time_zone"] = zones.on_cluster(zone)
-            if not one.settings["time_zone"]:
+    for definition in definitions:
+        if zones and (zone := definition.settings.get("time_zone")):
+            definition.settings["time_zone"] = zones.on_cluster(zone)
+            if not definition.settings["time_zone"]:
                 message = (
-                    f"{one.item} is scheduled in the source machine's time zone, and would run at other times"
+                    f"{definition.item} is scheduled in the source machine's time zone, "
+                    "and would run at other times"
                     f" here. {ADOPT_ZONE}"
                 )
                 raise ReplicationError(message)
@@ -124,7 +125,7 @@ def for_mariadb(table: bytes) -> bytes:
 
 
 def disabled(event: bytes, *, preserve: bool = False) -> bytes:
-    """The result of SHOW CREATE EVENT, with the status DISABLE."""
+    """Return the result of SHOW CREATE EVENT, with the status DISABLE."""
     found = _EVENT_STATUS.match(event)
     if found is None:
         message = "the definition of an event has no status; drop the event on the source"
@@ -142,21 +143,21 @@ class Builder:
 
     def before_rows(self) -> None:
         """Creates all but the triggers. Those are tested, so that none fails after hours of copying."""
-        for one in self._of("DATABASE"):
-            self._member.rows(f"DROP DATABASE IF EXISTS {identifier(one.item.name.database)}")
-        for one in self._of("DATABASE", "SEQUENCE", "TABLE", "PROCEDURE", "PACKAGE", "PACKAGE BODY"):
-            self._create(one)
+        for definition in self._of("DATABASE"):
+            self._member.rows(f"DROP DATABASE IF EXISTS {identifier(definition.item.name.database)}")
+        for definition in self._of("DATABASE", "SEQUENCE", "TABLE", "PROCEDURE", "PACKAGE", "PACKAGE BODY"):
+            self._create(definition)
         self._create_functions_and_views()
-        for one in self._of("EVENT"):
-            self._create_event(one)
-        for one in self._of("TRIGGER"):
-            self._create(one)
-            self._member.rows(f"DROP TRIGGER {one.item.name}")
+        for definition in self._of("EVENT"):
+            self._create_event(definition)
+        for definition in self._of("TRIGGER"):
+            self._create(definition)
+            self._member.rows(f"DROP TRIGGER {definition.item.name}")
 
     def after_rows(self, catalog: Catalog) -> None:
         """Creates the triggers. Raises ReplicationError unless the member then has the whole catalog."""
-        for one in self._of("TRIGGER"):
-            self._create(one)
+        for definition in self._of("TRIGGER"):
+            self._create(definition)
         if missing := set(catalog.items) - set(read_catalog(self._member, catalog.databases).items):
             message = (
                 f"{min(missing)} did not arrive under its name; create it again on the source, from a client"
@@ -165,7 +166,9 @@ class Builder:
             raise ReplicationError(message)
 
     def _of(self, *kinds: str) -> list[Definition]:
-        return [one for kind in kinds for one in self._definitions if one.item.kind == kind]
+        return [
+            definition for kind in kinds for definition in self._definitions if definition.item.kind == kind
+        ]
 
     def _create_functions_and_views(self) -> None:
         """A view fails until the views and functions that it uses exist, and so do their definers.
@@ -175,66 +178,71 @@ class Builder:
         waiting, created = self._of("FUNCTION", "VIEW"), []
         while waiting:
             failed = []
-            for one in waiting:
+            for definition in waiting:
                 try:
-                    self._create(replace(one, text=_DEFINER.sub(rb"\1", one.text)))
-                    created.append(one)
+                    self._create(replace(definition, text=_DEFINER.sub(rb"\1", definition.text)))
+                    created.append(definition)
                 except SqlError as exc:
-                    failed.append((one, exc))
+                    failed.append((definition, exc))
             if len(failed) == len(waiting):
                 raise min((exc for _, exc in failed), key=lambda exc: exc.code == _NO_SUCH_TABLE)
-            waiting = [one for one, _ in failed]
-        for one in reversed(created):
-            self._create(replace(one, text=b"CREATE OR REPLACE" + one.text.removeprefix(b"CREATE")))
+            waiting = [definition for definition, _ in failed]
+        for definition in reversed(created):
+            self._create(
+                replace(definition, text=b"CREATE OR REPLACE" + definition.text.removeprefix(b"CREATE"))
+            )
 
     def _create_event(self, event: Definition) -> None:
         """Without PRESERVE, the server drops at once an event whose time has passed."""
         if _EVENT_IN_THE_PAST in self._create(replace(event, text=disabled(event.text))):
             self._create(replace(event, text=disabled(event.text, preserve=True)))
 
-    def _create(self, one: Definition) -> list[int]:
+    def _create(self, definition: Definition) -> list[int]:
         """Creates one object, and returns the codes of the warnings."""
-        member, database = self._member, identifier(one.item.name.database)
+        member, database = self._member, identifier(definition.item.name.database)
         try:
             usual = ""
-            if one.item.kind != "DATABASE":
+            if definition.item.kind != "DATABASE":
                 member.rows(f"USE {database}")
                 usual = member.value("SELECT @@collation_database")
-            differs = one.database_collation not in ("", usual)
+            differs = definition.database_collation not in ("", usual)
             if differs:
-                member.rows(f"ALTER DATABASE {database} COLLATE {identifier(one.database_collation)}")
-            warnings = self._execute(one)
+                member.rows(f"ALTER DATABASE {database} COLLATE {identifier(definition.database_collation)}")
+            warnings = self._execute(definition)
             if differs:
                 member.rows(f"ALTER DATABASE {database} COLLATE {usual}")
-            for statement in one.afterwards:
+            for statement in definition.afterwards:
                 member.rows(statement)
         except SqlError as exc:
             if exc.is_disconnect:
                 raise
             message = (
-                f"cannot create {one.item} ({exc}); change or drop it on the source, or add what it needs to"
+                f"cannot create {definition.item} ({exc}); "
+                "change or drop it on the source, or add what it needs to"
                 " database.replicateFrom.databases"
             )
             raise SqlError(message, exc.code) from exc
         return warnings
 
-    def _execute(self, one: Definition) -> list[int]:
+    def _execute(self, definition: Definition) -> list[int]:
         try:
-            self._set(_PLAIN | one.settings)
-            has_times = one.item.kind == "TABLE" and b"timestamp" in one.text.lower()
-            self._member.rows(self._in_cluster_zone(one.text) if has_times else one.text)
+            self._set(_PLAIN | definition.settings)
+            has_times = definition.item.kind == "TABLE" and b"timestamp" in definition.text.lower()
+            self._member.rows(self._in_cluster_zone(definition.text) if has_times else definition.text)
             return [code for _, code, _ in self._member.rows("SHOW WARNINGS")]
         finally:
             if self._member.connection.open:
                 self._set(_PLAIN)
 
     def _in_cluster_zone(self, table: bytes) -> bytes:
-        text = in_cluster_zone(table.decode(errors="surrogateescape"), lambda one: [self._member.value(one)])
+        text = in_cluster_zone(
+            table.decode(errors="surrogateescape"), lambda expression: [self._member.value(expression)]
+        )
         return text.encode(errors="surrogateescape")
 
     def _set(self, settings: dict[str, str]) -> None:
         # MySQL's name for what MariaDB does by default.
-        modes = [one for one in settings["sql_mode"].split(",") if one != "TIME_TRUNCATE_FRACTIONAL"]
+        modes = [mode for mode in settings["sql_mode"].split(",") if mode != "TIME_TRUNCATE_FRACTIONAL"]
         values = settings | {"sql_mode": ",".join(modes)}
         try:
             self._member.rows(f"SET SESSION {', '.join(f'{name} = %s' for name in values)}", *values.values())

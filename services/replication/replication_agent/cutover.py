@@ -26,7 +26,7 @@ from .server import Login, Server, is_stack
 from .snapshot import current_position
 from .state import State, is_writable, make_writable
 from .stored import Fence, Handover
-from .system import say
+from .system import log_line
 from .upkeep import history_of, mirror_source, start_replica
 from .verification import Verification, way_out
 
@@ -46,7 +46,7 @@ def cut_over(config: Config, member: Server, control: Control, *, compares: bool
         state, replica = control.take_running(), Replica(member)
         with config.source.connect(60) as source:
             fence = plan_fence(source, config.source)
-            say("Waiting for the cluster to catch up")
+            log_line("Waiting for the cluster to catch up")
             _align(config, source, member, state)
             _approach(source, replica)
     except ReplicationError as exc:
@@ -54,7 +54,7 @@ def cut_over(config: Config, member: Server, control: Control, *, compares: bool
         raise ReplicationError(message) from exc
     control.ignore_disconnect()
     state.set(phase="cutover", fence=fence, hosts=list(config.source.hosts))
-    say("Making the source read-only")
+    log_line("Making the source read-only")
     began = time.monotonic()
     try:
         raise_fence(fence, config.source, PAUSE_SECONDS - 1)
@@ -72,23 +72,25 @@ def cut_over(config: Config, member: Server, control: Control, *, compares: bool
 
 
 def _verify(config: Config, member: Server, control: Control, *, compares: bool) -> Verification | None:
-    """The slow part, catching up and comparing, while the source still takes writes."""
+    """Catch up and compare, which is the slow part, while the source still takes writes."""
     state = control.take_running()
     with config.source.connect(60) as source:
-        if unfit := [one.text for one in examine(source, member, config.databases) if not one.is_warning]:
+        if unfit := [
+            finding.text for finding in examine(source, member, config.databases) if not finding.is_warning
+        ]:
             raise ReplicationError("\n".join(["The source cannot be replicated as it is:", *unfit]))
         plan_fence(source, config.source)
         _align(config, source, member, state)
     if not compares:
-        say("Skipping the comparison (--skip-check): nothing proves that the members equal the source.")
+        log_line("Skipping the comparison (--skip-check): nothing proves that the members equal the source.")
         return None
-    say("Comparing every member with the source, which keeps serving")
+    log_line("Comparing every member with the source, which keeps serving")
     verification = Verification(config, member, control)
     found = verification.compare()
     if found.differing:
         raise ReplicationError("\n".join([*found.differences, *way_out(found), verification.verdict(found)]))
     later = "No difference so far. What DDL keeps changing is compared once the source is read-only."
-    say(later if found.undecided else verification.verdict(found))
+    log_line(later if found.undecided else verification.verdict(found))
     return verification
 
 
@@ -131,9 +133,9 @@ def force(config: Config, member: Server, state: State) -> None:
         raise_fence(fence, login, PAUSE_SECONDS)
         with login.connect(_SECONDS) as source:
             require_fenced(fence, source, login)
-        say(f"The source answers at {', '.join(login.hosts)}, and is now read-only.")
+        log_line(f"The source answers at {', '.join(login.hosts)}, and is now read-only.")
     except ReplicationError as exc:
-        say(f"The source was NOT made read-only ({exc}). Keep its clients away from it.")
+        log_line(f"The source was NOT made read-only ({exc}). Keep its clients away from it.")
         left_open = True
         if is_paused:
             replica.resume()
@@ -143,9 +145,9 @@ def force(config: Config, member: Server, state: State) -> None:
                 start_replica(config, member, state)
             _drain(config, replica, fence, time.monotonic() + PAUSE_SECONDS)
             token = fence["token"]
-            say("The cluster has applied the source's last transaction.")
+            log_line("The cluster has applied the source's last transaction.")
         except ReplicationError as exc:
-            say(f"Warning: transactions of the source may be missing: {state.stopped or exc}")
+            log_line(f"Warning: transactions of the source may be missing: {state.stopped or exc}")
     if replica.is_configured:
         replica.disconnect()
         _apply_backlog(replica)
@@ -167,7 +169,7 @@ def _answering(login: Login) -> list[str]:
         except SqlError:
             if host == login.hosts[-1] and not found:
                 raise
-            say(f"Warning: {host} does not answer")
+            log_line(f"Warning: {host} does not answer")
     return found
 
 
@@ -175,7 +177,7 @@ def _apply_backlog(replica: Replica) -> None:
     while replica.refresh().has_backlog:
         time.sleep(0.2)
     if replica.error and not replica.is_applying:
-        say(f"Warning: received transactions are lost after this error: {replica.error}")
+        log_line(f"Warning: received transactions are lost after this error: {replica.error}")
     replica.pause()
 
 
@@ -200,7 +202,7 @@ def _reach(replica: Replica, target: Position, deadline: float) -> None:
 
 
 def _drain(config: Config, replica: Replica, fence: Fence, deadline: float) -> Position:
-    """The source's last position, once the cluster has applied it and the fence still holds."""
+    """Return the source's last position, once the cluster has applied it and the fence still holds."""
     with config.source.connect(_SECONDS) as source:
         if is_stack(source):
             source.rows("SET STATEMENT wsrep_sync_wait = 1 FOR SELECT 1")

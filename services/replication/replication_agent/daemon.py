@@ -15,7 +15,7 @@ from .replica import Replica
 from .report import Report, publish, withdraw
 from .server import Server
 from .state import State
-from .system import in_control, say
+from .system import in_control, log_line
 from .upkeep import adopt_domain
 
 #: Seconds for one answer of the member. Stopping the replica waits for the statement that it is applying.
@@ -38,7 +38,7 @@ class Agent:
         self._abstains_until = 0.0
 
     def step(self) -> Report:
-        """One pass. A member closes all sessions when it becomes read-only, which is no failure."""
+        """Run one pass. A member closes all sessions when it becomes read-only, which is no failure."""
         had_session = self._member is not None
         report = self._attempt()
         return self._attempt() if had_session and self._member is None else report
@@ -60,7 +60,7 @@ class Agent:
                 is_fit = member.status("wsrep_local_state_comment") == "Synced"
                 if not is_fit or time.monotonic() < self._abstains_until or not state.claim():
                     return Report(state="idle")
-                say("This member now replicates")
+                log_line("This member now replicates")
             self._holder = self._holder or Holder(self._config, partial(publish, self._config))
             report = self._holder.step(member, state)
             if self._holder.gives_up:
@@ -95,7 +95,7 @@ def serve(config: Config) -> None:
             publish(config, report)
             if (report.state, report.problems) != logged:
                 logged = (report.state, report.problems)
-                say(": ".join([f"State: {report.state}", *report.problems]))
+                log_line(": ".join([f"State: {report.state}", *report.problems]))
             time.sleep(1)
     finally:
         withdraw(config)

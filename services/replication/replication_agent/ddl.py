@@ -27,24 +27,24 @@ class Ddl:
 
     @property
     def is_on_tables(self) -> bool:
-        """Whether the replica's table filters apply to it."""
+        """Return whether the replica's table filters apply to it."""
         return self.kind not in ("database", *_PROGRAMS)
 
     @property
     def is_maintenance(self) -> bool:
-        """Whether it leaves definitions and rows as they are."""
+        """Return whether it leaves definitions and rows as they are."""
         return self.verb in ("analyze", "optimize", "repair")
 
 
 def unquoted(token: str) -> str:
-    """A name as it is stored."""
+    """Return a name as it is stored."""
     return token[1:-1].replace(token[0] * 2, token[0]) if token[:1] in ("`", '"', "'") else token
 
 
 class _Reader:
     def __init__(self, tokens: list[str], database: str) -> None:
         self.tokens, self.database, self.at = tokens, database, 0
-        self.words = [one.lower() for one in self.tokens]
+        self.words = [token.lower() for token in self.tokens]
 
     def word(self, ahead: int = 0) -> str:
         return "".join(self.words[self.at + ahead : self.at + ahead + 1])
@@ -107,11 +107,11 @@ def parse(statement: str, database: str, sql_mode: str = "") -> Ddl | None:
             reader.skip("body")
         ddl.changed.append(reader.name())
         _read_rest(reader, ddl)
-    return ddl if all(one.name or ddl.kind == "database" for one in ddl.changed) else None
+    return ddl if all(name.name or ddl.kind == "database" for name in ddl.changed) else None
 
 
 def _read_rest(reader: _Reader, ddl: Ddl) -> None:
-    """The names after the first."""
+    """Read the names after the first."""
     if ddl.verb not in ("create", "alter"):
         while reader.find(",", "to"):
             ddl.changed.append(reader.name())

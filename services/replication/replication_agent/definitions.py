@@ -135,23 +135,23 @@ def read_parts(server: Server, catalog: Catalog) -> Definitions:
     """Reads the definitions of the catalog's databases and objects, without counters and statistics."""
     found: Definitions = defaultdict(lambda: defaultdict(list))
     for database in catalog.databases:
-        for one in _VIEWS:
+        for view in _VIEWS:
             for is_portable, columns in (
-                (True, one.portable),
-                (False, "" if server.is_mysql else one.native),
+                (True, view.portable),
+                (False, "" if server.is_mysql else view.native),
             ):
                 select = (
-                    f"SELECT {one.database}, {one.kind}, {one.name}, {one.part}, {columns}"
-                    f" FROM information_schema.{one.view} WHERE {one.database} = %s AND {one.condition}"
+                    f"SELECT {view.database}, {view.kind}, {view.name}, {view.part}, {columns}"
+                    f" FROM information_schema.{view.view} WHERE {view.database} = %s AND {view.condition}"
                 )
                 for kind, name, part, *values in rows_of(server, database, select) if columns else ():
-                    label = f"{one.label} {identifier(part)}" if one.label else ""
+                    label = f"{view.label} {identifier(part)}" if view.label else ""
                     found[Item(kind, Name(database, name))][Part(label, is_portable)].append(_text(values))
     return {item: {part: sorted(values) for part, values in parts.items()} for item, parts in found.items()}
 
 
 def _text(values: list[object]) -> str:
-    texts = ["NULL" if one is None else str(one) for one in values]
+    texts = ["NULL" if value is None else str(value) for value in values]
     for pattern, replacement in _SPELLINGS:
-        texts = [pattern.sub(replacement, one) for one in texts]
+        texts = [pattern.sub(replacement, text) for text in texts]
     return ", ".join(texts)

@@ -21,7 +21,7 @@ class SqlError(ReplicationError):
 
     @property
     def is_disconnect(self) -> bool:
-        """Whether the session is lost, rather than one statement refused."""
+        """Return whether the session is lost, rather than one statement refused."""
         return self.code in (0, 1053, 1927) or 2000 <= self.code < 3000
 
 
@@ -47,11 +47,11 @@ class StopError(ReplicationError):
 
 
 def recopy_command(tables: Sequence[tuple[str, str]]) -> str:
-    """The `recopy` command for these tables, as the operator would type it."""
-    return " ".join(["galera-swarm recopy", *(f"--table {shlex.quote('.'.join(one))}" for one in tables)])
+    """Return the `recopy` command for these tables, as the operator would type it."""
+    return " ".join(["galera-swarm recopy", *(f"--table {shlex.quote('.'.join(table))}" for table in tables)])
 
 
 def excerpt(statement: str) -> str:
-    """The beginning of a statement, for a message."""
+    """Return the beginning of a statement, for a message."""
     text = presentable(statement[: 100 * _EXCERPT])
     return text if len(text) <= _EXCERPT else f"{text[:_EXCERPT]}…"

@@ -68,26 +68,26 @@ class Scope:
     skips_statements: bool = False
 
     def stored(self, name: Name) -> Name:
-        """The name as the servers store it."""
+        """Return the name as the servers store it."""
         return Name(name.database.lower(), name.name.lower()) if self.folds_case else name
 
     def has(self, name: Name) -> bool:
-        """Whether it is replicated."""
+        """Return whether it is replicated."""
         database = self.stored(name).database
         return database not in SYSTEM_DATABASES and (not self.databases or database in self.databases)
 
     def replicated(self, names: Sequence[Name]) -> list[Name]:
-        """The replicated names among these, as the servers store them."""
-        return sorted({self.stored(one) for one in names if self.has(one)})
+        """Return the replicated names among these, as the servers store them."""
+        return sorted({self.stored(name) for name in names if self.has(name)})
 
 
 def stop(cause: str, statement: str, tables: Sequence[Name] = (), fix: str = "") -> StopError:
-    """A StopError with its remedy: a new copy of these tables, or of everything if there are none."""
+    """Return a StopError with its remedy: a new copy of these tables, or of everything if there are none."""
     return StopError(f"{cause}: {excerpt(statement)}", tables=tables, fix=fix)
 
 
 def judge(statement: str, database: str, scope: Scope, sql_mode: str = "") -> Ddl | bool:
-    """False for what is left out, and the DDL if it is on replicated objects. Raises StopError.
+    """Return False for what is left out, and the DDL if it is on replicated objects. Raises StopError.
 
     database: the session's default.
     """
@@ -128,7 +128,7 @@ def _is_statement_format(ddl: Ddl) -> bool:
 
 
 def _statement_format(statement: str, verb: str, scope: Scope, ddl: Ddl | None) -> bool:
-    """Triggers and functions can change any table, so only a comparison tells which are affected."""
+    """Triggers and functions can change any table, so only a comparison shows which are affected."""
     if scope.skips_statements:
         return False
     cause, fix = "the source logged a statement instead of its rows", _ROW_FORMAT
@@ -139,27 +139,30 @@ def _statement_format(statement: str, verb: str, scope: Scope, ddl: Ddl | None) 
 
 
 def _can_skip(ddl: Ddl) -> bool:
-    """Whether it is left out while its object is copied again. Only these kinds can stop replication."""
+    """Return whether it is left out while its object is copied again.
+
+    Only these kinds can stop replication.
+    """
     return ddl.is_on_tables or ddl.kind == "event"
 
 
 def _involves(ddl: Ddl, scope: Scope) -> bool:
     if ddl.kind == "view":
-        return bool({one.name.lower() for one in scope.skipped} & set(map(unquoted, ddl.words)))
+        return bool({name.name.lower() for name in scope.skipped} & set(map(unquoted, ddl.words)))
     return _can_skip(ddl) and not scope.skipped.isdisjoint(scope.replicated(ddl.changed + ddl.needed))
 
 
 def _code(ddl: Ddl) -> str:
-    """Its words between blanks, with `?` for each quoted one."""
-    return " " + " ".join("?" if one[0] in "`'\"" else one for one in ddl.words) + " "
+    """Return its words between blanks, with `?` for each quoted one."""
+    return " " + " ".join("?" if word[0] in "`'\"" else word for word in ddl.words) + " "
 
 
 def _problem(ddl: Ddl, scope: Scope) -> tuple[str, str] | None:
-    """The cause, and what to do on the source first."""
+    """Return the cause, and what to do on the source first."""
     if ddl.is_maintenance or ddl.kind not in ("table", "sequence", "view", "event"):
         return None
     is_harmless = ddl.verb == "drop" and "exists" in ddl.words[:4]
-    if not is_harmless and (outside := [one for one in ddl.changed + ddl.needed if not scope.has(one)]):
+    if not is_harmless and (outside := [name for name in ddl.changed + ddl.needed if not scope.has(name)]):
         return f"a statement also involves {outside[0]}, which is not replicated", ""
     if ddl.verb not in ("create", "alter") or ddl.kind in ("view", "event"):
         return None
@@ -174,7 +177,10 @@ def _problem(ddl: Ddl, scope: Scope) -> tuple[str, str] | None:
 
 
 def _engine(ddl: Ddl) -> str:
-    """The last one among the options of the table or a partition. A column may be named `engine` too."""
+    """Return the last one among the options of the table or a partition.
+
+    A column may be named `engine` too.
+    """
     found, depth = "", 0
     for at, word in enumerate(ddl.words):
         depth += (word == "(") - (word == ")")
@@ -190,7 +196,7 @@ def _engine(ddl: Ddl) -> str:
 
 
 def _fills_unrepeatably(code: str) -> bool:
-    """Whether an ALTER TABLE adds a column whose values differ each time that it runs."""
+    """Return whether an ALTER TABLE adds a column whose values differ each time that it runs."""
     if " add system versioning " in code or _has_versioning_option(code):
         return True
     for clause in re.split(r"(?= (?:add|modify|change|alter|drop) )", code):

@@ -14,7 +14,7 @@ from .server import Login, Server, is_stack
 from .snapshot import DENIED
 from .state import READ_ONLY, is_read_only, is_writable, make_read_only, make_writable, read_pairs
 from .stored import Fence
-from .system import say
+from .system import log_line
 
 #: Seconds for one statement. Each may hold up the source's clients.
 _SECONDS = 4
@@ -75,7 +75,7 @@ def plan_fence(source: Server, login: Login, *, is_forced: bool = False) -> Fenc
     is_managed = bool(missing(needed, grants, ())) and source.version >= (
         (8,) if source.is_mysql else (10, 11)
     )
-    if is_managed and any("read_only" in one for one in before.values()):
+    if is_managed and any("read_only" in variables for variables in before.values()):
         statement = grant_statement(to_cut_over(is_mysql=source.is_mysql), login.user)
         message = (
             "the replication account may not make the source read-only. Set read_only there yourself, as in a"
@@ -110,7 +110,7 @@ def raise_fence(fence: Fence, login: Login, seconds: float) -> None:
                 except SqlError as exc:
                     if exc.code not in DENIED or "read_only" in before:
                         raise
-                    say(f"Warning: the account may not set {name} on {host}, which stays {before[name]}")
+                    log_line(f"Warning: the account may not set {name} on {host}, which stays {before[name]}")
             _close_sessions(server)
 
 
@@ -125,7 +125,7 @@ def require_fenced(fence: Fence, source: Server, login: Login) -> None:
 
 
 def persist_fence(fence: Fence, login: Login) -> bool:
-    """Whether all hosts will still be read-only after a restart. Only MySQL can persist that."""
+    """Return whether all hosts will still be read-only after a restart. Only MySQL can persist that."""
     persisted = (
         "SELECT variable_name AS name, variable_value AS value FROM performance_schema.persisted_variables"
     )
@@ -137,7 +137,7 @@ def persist_fence(fence: Fence, login: Login) -> bool:
                 server.rows(
                     "SET " + ", ".join(f"PERSIST {name} = {value}" for name, value in _SWITCHES.items())
                 )
-                found = {one["name"]: one["value"] for one in readable(server, persisted)}
+                found = {variable["name"]: variable["value"] for variable in readable(server, persisted)}
         except SqlError:
             return False
         if not _SWITCHES.items() <= found.items():
@@ -210,6 +210,6 @@ def lower_fence(fence: Fence, login: Login) -> None:
 
 
 def accepts_writes(fence: Fence, login: Login) -> bool:
-    """Whether the source accepts writes after `lower_fence`. A stack's members take a moment."""
+    """Return whether the source accepts writes after `lower_fence`. A stack's members take a moment."""
     with login.connect(_SECONDS) as source:
         return wait_for(lambda: is_writable(source), _SECONDS if fence["token"] else 0)

@@ -39,7 +39,10 @@ class Target:
         return f"{self.kind} {path}".lstrip()
 
     def covers(self, database: str) -> bool:
-        """Whether it is global or within the database. Grants on whole databases may have wildcards."""
+        """Return whether it is global or within the database.
+
+        Grants on whole databases may have wildcards.
+        """
         if self.name or not self.database:
             return self.database in ("", database)
         parts = re.findall(r"\\.|.", self.database, re.DOTALL)
@@ -69,7 +72,9 @@ class Grants:
 
 
 def read_grants(lines: Iterable[str], grantee: Name | None = None) -> Grants:
-    """grantee: leaves out the lines of other grantees, which MariaDB prints for the roles of a role."""
+    """Parse the lines of SHOW GRANTS. `grantee` leaves out those of other grantees, which MariaDB prints for
+    the roles of a role.
+    """
     found = Grants()
     for line in lines:
         if line.startswith(_IGNORED):

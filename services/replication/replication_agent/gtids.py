@@ -6,8 +6,8 @@ from services.agent_common.gtid import parse_gtids
 
 
 def by_domain(position: str) -> dict[int, str]:
-    """The GTIDs of a list such as `0-1-4711,5-2-3`."""
-    return {one.domain: str(one) for one in parse_gtids(position)}
+    """Return the GTIDs of a list such as `0-1-4711,5-2-3`."""
+    return {gtid.domain: str(gtid) for gtid in parse_gtids(position)}
 
 
 def _number(gtid: str) -> int:
@@ -15,14 +15,15 @@ def _number(gtid: str) -> int:
 
 
 def as_list(gtids: dict[int, str]) -> str:
-    """The reverse of `by_domain`."""
+    """Format the result of `by_domain` as a position."""
     return ",".join(gtids[domain] for domain in sorted(gtids))
 
 
 def resume_gtids(
     *, checkpoint: str, recorded: str, own: Collection[int], logged: str = "", stale: str = ""
 ) -> str:
-    """In each domain, the latest transaction that the member is known to have applied or filtered out.
+    """Return, for each domain, the latest transaction that the member is known to have applied or filtered
+    out.
 
     Galera carries the source's GTID with each transaction, so every member has it in its binary log
     (`logged`) and in mysql.gtid_slave_pos (`recorded`). An SST keeps only the latter. Filtered transactions
@@ -40,7 +41,8 @@ def resume_gtids(
 def as_logged_by_member(
     position: str, *, last: str, state: str, domain: int, former: Collection[str], is_replicating: bool
 ) -> str:
-    """A position in a galera-swarm source, which another of its members may have given, for this member.
+    """Return a position in a galera-swarm source, which another of its members may have given, for this
+    member.
 
     last, state: the member's gtid_binlog_pos and gtid_binlog_state. domain: of that cluster's own writes.
     Members differ in three ways. An SST forgets the other domains, which advance only while the source
@@ -54,14 +56,14 @@ def as_logged_by_member(
             gtids[other] = gtid
     if domain in gtids:
         number = _number(gtids[domain])
-        ends = [str(one) for one in parse_gtids(state) if one.domain == domain and one.number >= number]
+        ends = [str(gtid) for gtid in parse_gtids(state) if gtid.domain == domain and gtid.number >= number]
         if ends:
             gtids[domain] = f"{min(ends, key=_number).rpartition('-')[0]}-{number}"
     return as_list(gtids)
 
 
 def has_reached(applied: str, target: str, ignored: Collection[int] = ()) -> bool:
-    """Whether `applied` includes the target in each of its domains."""
+    """Return whether `applied` includes the target in each of its domains."""
     have = by_domain(applied)
     wanted = {domain: gtid for domain, gtid in by_domain(target).items() if domain not in ignored}
     return all(domain in have and _number(have[domain]) >= _number(gtid) for domain, gtid in wanted.items())

@@ -23,7 +23,7 @@ from .replica import DISCONNECTED, Replica
 from .report import LagTrend, Report
 from .server import Server
 from .state import State, is_read_only, make_read_only
-from .system import Timer, say
+from .system import Timer, log_line
 from .upkeep import begin_following, checkpoint, history_of, mirror_source, start_replica
 
 #: Seconds for one answer of the source.
@@ -54,10 +54,10 @@ class Holder:
         self._knows_engines = False
 
     def step(self, member: Server, state: State) -> Report:
-        """One pass, about every second."""
+        """Run one pass, about every second."""
         try:
             if state.phase == "cutover":
-                say("Undoing an interrupted cutover")
+                log_line("Undoing an interrupted cutover")
                 cutover.undo(self._config, state)
             if state.phase == "opening":
                 cutover.finish(member, state)
@@ -73,7 +73,7 @@ class Holder:
                 self._copy_retry.back_off()
             elif isinstance(exc, StopError):
                 Replica(member).reset()
-                why, tables = str(exc), [".".join(one) for one in exc.tables]
+                why, tables = str(exc), [".".join(table) for table in exc.tables]
                 state.set(stopped=why, remedy={"of": why, "tables": tables, "is_limited": exc.is_limited})
             state_name = "refused" if state.phase in ("", "detached") else "error"
             self._update(state=state_name, problems=[str(exc)], lag=None, checked=time.time())
@@ -99,7 +99,7 @@ class Holder:
             self._retry.restart()
 
     def _is_copy_due(self, state: State) -> bool:
-        """Whether to attempt the copy now; at once after each `galera-swarm recopy`."""
+        """Return whether to attempt the copy now; at once after each `galera-swarm recopy`."""
         if self._attempted != state.stored.get("asked"):
             self._attempted, self._copy_retry = state.stored.get("asked"), Timer(_COPY_RETRY_SECONDS)
         return self._copy_retry.is_due()
@@ -117,11 +117,11 @@ class Holder:
             databases, history = databases_to_copy(config, source, member, state), history_of(source)
             log = newest_log(source)
             self._report = Report(state="copying", source=source.name, warnings=state.stored["warnings"])
-        say(f"Copying {len(databases)} databases from {self._report.source}")
+        log_line(f"Copying {len(databases)} databases from {self._report.source}")
         with self._publishing():
             position = copy_databases(config.source.connect, config.member.connect, databases, self._show)
         begin_following(member, state, position, history, log)
-        say(f"The copy is complete, at position {position}")
+        log_line(f"The copy is complete, at position {position}")
 
     def _repair(self, member: Server, state: State) -> None:
         self._has_started, self._relay, self._retry, self._examine = False, None, Timer(5), Timer(600)
@@ -226,8 +226,8 @@ class Holder:
             with self._config.source.connect(_SECONDS) as source:
                 if self._unfit or self._examine.is_due():
                     findings = examine(source, member, self._config.databases)
-                    self._unfit = [one.text for one in findings if not one.is_warning]
-                    state.set(warnings=[one.text for one in findings if one.is_warning])
+                    self._unfit = [finding.text for finding in findings if not finding.is_warning]
+                    state.set(warnings=[finding.text for finding in findings if finding.is_warning])
                 mirror_source(self._config, source, member, state)
             self._mirror_failure = []
         except StopError:

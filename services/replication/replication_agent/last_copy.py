@@ -16,7 +16,7 @@ _BY_HAND = (
 
 
 def objections(source: Server, member: Server, state: State, wanted: Sequence[str]) -> list[str]:
-    """Why the cluster's databases must not be replaced with the source's; empty if they may be."""
+    """Return why the cluster's databases must not be replaced with the source's; empty if they may be."""
     filled = [name for name in user_databases(source, wanted) if _has_rows(member, name)]
     if not filled:
         return []
@@ -51,5 +51,5 @@ def _is_no_primary(source: Server, member: Server, state: State) -> str:
 
 
 def _has_rows(server: Server, database: str) -> bool:
-    tables = sorted(read_catalog(server, [database]).tables.values(), key=lambda one: -one.size)
-    return any(server.rows(f"SELECT 1 FROM {one.name} LIMIT 1") for one in tables if one.engine)
+    tables = sorted(read_catalog(server, [database]).tables.values(), key=lambda table: -table.size)
+    return any(server.rows(f"SELECT 1 FROM {table.name} LIMIT 1") for table in tables if table.engine)

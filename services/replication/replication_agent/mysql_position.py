@@ -56,7 +56,9 @@ class Change:
 
 
 def unlimited_session(connect: Connect) -> Server:
-    """A session on the member for `resume_position`, which cannot read events beyond max_allowed_packet."""
+    """Return a session on the member for `resume_position`, which cannot read events beyond
+    max_allowed_packet.
+    """
     with connect() as member:
         limit = member.value("SELECT @@global.max_allowed_packet")
         member.rows("SET GLOBAL max_allowed_packet = 1 << 30")  # a session cannot set its own
@@ -69,9 +71,11 @@ def unlimited_session(connect: Connect) -> Server:
 def resume_position(
     source: Server, member: Server, wanted: Sequence[str], checkpoint: Position, skipped: Collection[str] = ()
 ) -> Position:
-    """The source's position after the last transaction that the cluster has. No member may be replicating.
+    """Return the source's position after the last transaction that the cluster has.
 
-    Raises ReplicationError if this member's binary log cannot tell; another member's may.
+    No member may be replicating.
+
+    Raises ReplicationError if this member's binary log does not show it; another member's may.
     skipped: tables that are being copied again, each as DATABASE.TABLE.
     """
     # Waits until the member has applied and logged all that the cluster has received.
@@ -88,7 +92,7 @@ def resume_position(
 
 
 def match(applied: Iterable[Change], logged: Iterable[tuple[Change, Position]], start: Position) -> Position:
-    """The position after the last of `applied` in `logged`.
+    """Return the position after the last of `applied` in `logged`.
 
     Every row transaction must have been applied. DDL may have been filtered out or have had no effect.
     DDL of a kind that the source has not run on that object is the cluster's own.
@@ -105,7 +109,7 @@ def match(applied: Iterable[Change], logged: Iterable[tuple[Change, Position]], 
             own.add(change.parts[:_OBJECT_PARTS])
         else:
             raise _mismatch(position)
-    if own and any(one.parts[:_OBJECT_PARTS] in own for one, _ in chain(ahead, remaining)):
+    if own and any(event.parts[:_OBJECT_PARTS] in own for event, _ in chain(ahead, remaining)):
         raise _mismatch(position)
     return position
 
@@ -120,19 +124,19 @@ def _mismatch(position: Position) -> ReplicationError:
 def _next_candidate(
     ahead: list[tuple[Change, Position]], remaining: Iterator[tuple[Change, Position]], change: Change
 ) -> tuple[Change, Position] | None:
-    """The change, or the first row transaction before it. All that is read stays in `ahead`."""
-    for at, one in enumerate(chain(ahead.copy(), remaining)):
+    """Return the change, or the first row transaction before it. All that is read stays in `ahead`."""
+    for at, event in enumerate(chain(ahead.copy(), remaining)):
         if at == len(ahead):
-            ahead.append(one)
-        if one[0] == change or not one[0].is_ddl:
-            return one
+            ahead.append(event)
+        if event[0] == change or not event[0].is_ddl:
+            return event
     return None
 
 
 def changes(
     events: Iterable[Event], wanted: Sequence[str], skipped: Collection[str] = ()
 ) -> Iterator[tuple[Change, Position]]:
-    """Committed changes to rows of replicated databases, and DDL, each with the position after it."""
+    """Yield committed changes to rows of replicated databases, and DDL, each with the position after it."""
     tables: dict[str, str] = {}
     parts: list[str] = []
     for event in events:
@@ -155,7 +159,7 @@ def changes(
 
 
 def replicated(events: Iterable[Event], local_domain: str) -> Iterator[Event]:
-    """The events without a member's unreplicated changes, such as an upgrade."""
+    """Yield the events without a member's unreplicated changes, such as an upgrade."""
     is_local = False
     for event in events:
         if event.kind == "Gtid":
@@ -165,7 +169,7 @@ def replicated(events: Iterable[Event], local_domain: str) -> Iterator[Event]:
 
 
 def ddl(info: str) -> Change | None:
-    """A statement that changes a schema, in a form that survives the servers' rewriting; else None."""
+    """Return a statement that changes a schema, in a form that survives the servers' rewriting; else None."""
     use = _USE.match(info)
     default = use[1].replace("``", "`").lower() if use else ""
     words = list(statements.words(_FOR_MYSQL.sub("", info[use.end() if use else 0 :])))
@@ -200,7 +204,9 @@ def _last_marker(member: Server) -> Position:
         for start in reversed(pages):
             events = _page(member, file, start, str(_PAGE))
             if offsets := [
-                one.offset for one in events if one.kind == "Table_map" and f"({CHECKPOINT})" in one.info
+                event.offset
+                for event in events
+                if event.kind == "Table_map" and f"({CHECKPOINT})" in event.info
             ]:
                 return Position(file=file, offset=offsets[-1])
     message = f"the binary log of {member.name} contains no checkpoint, as after an SST"

@@ -1,4 +1,4 @@
-"""Tells the operator how a cutover has ended, after reading that back from the servers."""
+"""Reports how a cutover has ended, after reading that back from the servers."""
 
 from dataclasses import replace
 from functools import partial
@@ -13,7 +13,7 @@ from .position import Position
 from .snapshot import current_position
 from .state import State, is_writable
 from .stored import Fence
-from .system import say
+from .system import log_line
 from .verification import member_sessions
 
 _SECONDS, _OPEN_SECONDS = 5, 30
@@ -23,16 +23,18 @@ def report_writable(config: Config, more: str = "") -> None:
     """Reports that the cluster is writable, once every member has confirmed it."""
     try:
         with member_sessions(replace(config, members=()), _SECONDS) as members:
-            closed = [one.name for one in members if not wait_for(partial(is_writable, one), _OPEN_SECONDS)]
+            closed = [
+                member.name for member in members if not wait_for(partial(is_writable, member), _OPEN_SECONDS)
+            ]
     except ReplicationError as exc:
-        say(f"The cutover is complete, but not every member has confirmed that it accepts writes: {exc}")
+        log_line(f"The cutover is complete, but not every member has confirmed that it accepts writes: {exc}")
         return
     if closed:
         message = (
             f"the cutover is complete, but {', '.join(closed)} is still read-only; see `galera-swarm logs`"
         )
         raise ReplicationError(message)
-    say(f"The cluster accepts writes.{more}")
+    log_line(f"The cluster accepts writes.{more}")
 
 
 def report_source(config: Config, fence: Fence, last: Position) -> None:
@@ -50,24 +52,26 @@ def report_source(config: Config, fence: Fence, last: Position) -> None:
         message = f"the cutover is complete, but check the source before you switch it off: {exc}"
         raise ReplicationError(message) from exc
     if fence.get("is_managed"):
-        say("The source is read-only by its own settings; keep it so.")
+        log_line("The source is read-only by its own settings; keep it so.")
     elif persist_fence(fence, config.source):
-        say("The source is read-only, also after a restart.")
+        log_line("The source is read-only, also after a restart.")
     else:
-        say(
+        log_line(
             f"The source is read-only until it restarts: shut it down, or add {switch}=ON and"
             " event_scheduler=OFF to its option file."
         )
     if accounts:
-        say(f"These accounts can still write to the source: {', '.join(accounts)}")
+        log_line(f"These accounts can still write to the source: {', '.join(accounts)}")
 
 
 def report_handover(state: State) -> None:
-    """The positions from which the source could follow the cluster."""
+    """Report the positions from which the source could follow the cluster."""
     handover, events = state.stored["handover"], state.stored.get("events")
-    say(f"Last transaction from the source: {handover['last'] or 'none'}")
-    say(f"The cluster's own writes follow GTID position {handover['position']}")
+    log_line(f"Last transaction from the source: {handover['last'] or 'none'}")
+    log_line(f"The cluster's own writes follow GTID position {handover['position']}")
     if events and events["enabled"] and events["scheduler"]:
-        say("Events run here now. Add event_scheduler=ON to database.myCnf, or a full restart stops them.")
+        log_line(
+            "Events run here now. Add event_scheduler=ON to database.myCnf, or a full restart stops them."
+        )
     elif events and events["enabled"]:
-        say("No event runs here, because the source's event scheduler was off.")
+        log_line("No event runs here, because the source's event scheduler was off.")

@@ -16,7 +16,7 @@ class Position:
 
     @property
     def order(self) -> tuple[int, int]:
-        """A sort key for a file and offset."""
+        """Return a sort key for a file and offset."""
         return int(self.file.rpartition(".")[2] or 0), self.offset
 
     def __str__(self) -> str:

@@ -22,7 +22,7 @@ from services.agent_common.events import GTID, HEARTBEAT
 from .errors import StopError
 from .server import Server
 from .stream import STATEMENTS, Rewriter
-from .system import say
+from .system import log_line
 
 #: The source sends a heartbeat every two seconds.
 SILENCE_SECONDS = 10
@@ -68,7 +68,7 @@ class Relay:
             self.refusal = exc
         except (OSError, EOFError) as exc:
             if not isinstance(exc, BrokenPipeError):  # that is the replica's own stop
-                say(f"The connection to {self._source.name} has ended: {str(exc) or 'it was closed'}")
+                log_line(f"The connection to {self._source.name} has ended: {str(exc) or 'it was closed'}")
 
     def _accept(self) -> socket.socket:
         self._listener.settimeout(_LOGIN_SECONDS)
@@ -82,7 +82,10 @@ class Relay:
             replica.close()
 
     def _logs_in(self, replica: socket.socket) -> bool:
-        """The server's side of mysql_native_password. The replica takes the version for the source's."""
+        """Perform the server's side of mysql_native_password.
+
+        The replica takes the version for the source's.
+        """
         salt = secrets.token_hex(10).encode()
         version = self._source.connection.server_version.encode()  # type: ignore[attr-defined]
         flags = struct.pack("<HBHHB10x", _CAPABILITIES & 0xFFFF, 45, 2, _CAPABILITIES >> 16, len(salt) + 1)
@@ -125,7 +128,7 @@ def _read_packet(connection: socket.socket) -> bytes:
 
 
 def _pass_questions(replica: socket.socket, source: socket.socket, *, is_mysql: bool) -> None:
-    """Both ways, until the replica has asked for the binary log."""
+    """Relay both ways, until the replica has asked for the binary log."""
     while True:
         is_pending = isinstance(source, ssl.SSLSocket) and source.pending()
         ready = [source] if is_pending else select.select([replica, source], [], [], _LOGIN_SECONDS)[0]
@@ -142,7 +145,10 @@ def _pass_questions(replica: socket.socket, source: socket.socket, *, is_mysql: 
 
 
 def pass_events(source: socket.socket, replica: socket.socket, rewriter: Rewriter) -> None:
-    """Until either side closes. Each packet is a status byte and an event, or the rest of a large one."""
+    """Relay events until either side closes.
+
+    Each packet is a status byte and an event, or the rest of a large one.
+    """
     buffer, number, is_continued, is_over = bytearray(), 1, False, False
     while not is_over:
         buffer += _received(source)
@@ -158,7 +164,7 @@ def pass_events(source: socket.socket, replica: socket.socket, rewriter: Rewrite
                     payloads = _rewritten(payload, rewriter)
                 else:
                     payloads = [payload]
-                sent += [_packet(one, number + index) for index, one in enumerate(payloads)]
+                sent += [_packet(payload, number + index) for index, payload in enumerate(payloads)]
                 at, number, is_continued = end, number + len(payloads), len(payload) == _FULL_PACKET
         finally:  # all that precedes a refused statement is applied
             replica.sendall(b"".join(sent))

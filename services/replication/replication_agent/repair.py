@@ -18,7 +18,7 @@ from .replica import Replica
 from .server import Server, user_databases
 from .state import State
 from .stored import Repair
-from .system import say
+from .system import log_line
 from .upkeep import catch_up, record
 from .verification import compare_members
 
@@ -42,7 +42,7 @@ def request(state: State, tables: Iterable[tuple[str, str]], *, compares: bool) 
 
 
 def with_dependents(tables: Iterable[Name], *servers: Server) -> set[Name]:
-    """With the tables whose foreign keys lead to them: cascades are not in the binary log."""
+    """Add the tables whose foreign keys lead to these, since cascades are not in the binary log."""
     links = {(Name(*row[:2]), Name(*row[2:])) for server in servers for row in server.rows(_CHILDREN)}
     found = set(tables)
     while more := {child for parent, child in links if parent in found} - found:
@@ -61,7 +61,7 @@ def repair(config: Config, member: Server, state: State, progress: Callable[[Pro
         except StopError as exc:
             if not exc.is_limited or not request(state, exc.tables, compares=exc.needs_comparison):
                 raise
-            say(f"The repair is extended: {exc}")
+            log_line(f"The repair is extended: {exc}")
         finally:
             Replica(member).reset()
 
@@ -77,11 +77,11 @@ def _copy(
         )
     if not names:
         return
-    if odd := [one for one in names if "," in one.database + one.name or "." in one.database]:
+    if odd := [name for name in names if "," in name.database + name.name or "." in name.database]:
         message = f"the replica's filter cannot name {odd[0]}"
         raise StopError(message)
     request(state, names, compares=False)
-    say(f"Copying again: {', '.join(map(str, sorted(names)))}")
+    log_line(f"Copying again: {', '.join(map(str, sorted(names)))}")
 
     busy, without = (
         threading.Lock(),
@@ -109,7 +109,7 @@ def _copy(
 def _drop(member: Server, names: frozenset[Name], *, tables_only: bool) -> None:
     """Programs stay until the replica has applied their DDL, since its filters cover only tables."""
     member.rows("SET SESSION foreign_key_checks = 0")
-    for kind, name in read_catalog(member, sorted({one.database for one in names})).items:
+    for kind, name in read_catalog(member, sorted({name.database for name in names})).items:
         if name in names and (kind in _TABLE_KINDS or not tables_only):
             member.rows("SET SESSION sql_mode = %s", "ORACLE" if kind.startswith("PACKAGE") else "")
             member.rows(f"DROP {kind} IF EXISTS {name}")
@@ -120,10 +120,10 @@ def _compare(config: Config, member: Server, state: State, progress: Callable[[P
     Replica(member).reset()
     reach = partial(catch_up, config, member, state, scope=Scope(config.databases, skips_statements=True))
     found, _ = compare_members(config, reach, progress=lambda line: progress(Progress(0, 0, line)))
-    if whole := [one.database for one in found.differing if not one.name]:
+    if whole := [name.database for name in found.differing if not name.name]:
         message = f"the database {whole[0]} itself differs from the source's"
         raise StopError(message)
-    if any(not one.name for one in found.undecided):
+    if any(not name.name for name in found.undecided):
         raise ReplicationError("; ".join(found.differences))
     names = sorted(map(list, found.differing | found.undecided))
     state.set(repair={"tables": names, "compares": False} if names else None)

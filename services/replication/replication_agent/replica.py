@@ -29,13 +29,15 @@ def local_domains(source: Server) -> list[int]:
 
 
 def own_domains(member: Server) -> list[int]:
-    """The GTID domains of the cluster's writes, a member's local changes, and stream.py's statements."""
+    """Return the GTID domains of cluster writes, a member's local changes, and stream.py's statements."""
     cluster = int(member.variables["wsrep_gtid_domain_id"])
     return [cluster, int(member.variables["gtid_domain_id"]), cluster ^ 1 << 31]
 
 
 def filters(databases: Sequence[str]) -> tuple[str, str]:
-    """`replicate_wild_do_table` and `replicate_wild_ignore_table`, which also apply to DDL on databases."""
+    """Return `replicate_wild_do_table` and `replicate_wild_ignore_table`, which also apply to DDL on
+    databases.
+    """
     escaped = [re.sub(r"([\\_%])", r"\\\1", name) for name in databases]
     return ",".join(f"{name}.%" for name in escaped), ",".join(f"{name}.%" for name in SYSTEM_DATABASES)
 
@@ -55,32 +57,32 @@ class Replica:
 
     @property
     def is_configured(self) -> bool:
-        """Whether the member knows a source."""
+        """Return whether the member knows a source."""
         return bool(self._status)
 
     @property
     def is_applying(self) -> bool:
-        """Whether the SQL thread runs."""
+        """Return whether the SQL thread runs."""
         return self._status.get("Slave_SQL_Running") == "Yes"
 
     @property
     def is_running(self) -> bool:
-        """Whether both threads run, and the source is connected."""
+        """Return whether both threads run, and the source is connected."""
         return self.is_applying and self._status["Slave_IO_Running"] == "Yes"
 
     @property
     def has_backlog(self) -> bool:
-        """Whether it is applying transactions that it has received."""
+        """Return whether it is applying transactions that it has received."""
         return self.is_applying and not self.is_idle
 
     @property
     def is_idle(self) -> bool:
-        """Whether the SQL thread has read the whole relay log."""
+        """Return whether the SQL thread has read the whole relay log."""
         return "has read all relay log" in (self._status.get("Slave_SQL_Running_State") or "")
 
     @property
     def error(self) -> str:
-        """Why it is not running; empty while it runs or starts."""
+        """Return why it is not running; empty while it runs or starts."""
         if text := self._status.get("Last_SQL_Error"):
             return presentable(text)
         if self._status.get("Slave_IO_Running") == "No" and (text := self._status["Last_IO_Error"]):
@@ -91,17 +93,17 @@ class Replica:
 
     @property
     def has_failed(self) -> bool:
-        """Whether an error has stopped a thread, rather than a command."""
+        """Return whether an error has stopped a thread, rather than a command."""
         return bool(self._status.get("Last_SQL_Errno") or (self.is_applying and self.error))
 
     @property
     def cannot_read_log(self) -> bool:
-        """Whether the source has refused to send its binary log from this position."""
+        """Return whether the source has refused to send its binary log from this position."""
         return self._status.get("Last_IO_Errno") == 1236 and not self._status["Last_SQL_Errno"]
 
     @property
     def failed_tables(self) -> list[Name]:
-        """The tables on which the SQL thread has stopped, as far as its error names them."""
+        """Return the tables on which the SQL thread has stopped, as far as its error names them."""
         text = self._status.get("Last_SQL_Error") or ""
         if (query := _FAILED_QUERY.search(text)) and (ddl := parse(query[2], query[1])):
             return ddl.changed if ddl.is_on_tables else []
@@ -109,7 +111,7 @@ class Replica:
 
     @property
     def lag(self) -> int | None:
-        """Seconds by which it is behind the source."""
+        """Return the seconds by which it is behind the source."""
         seconds = self._status.get("Seconds_Behind_Master")
         return None if seconds is None else int(seconds)
 
@@ -119,7 +121,7 @@ class Replica:
 
     @property
     def applied(self) -> Position:
-        """The position after the last transaction that the replica has committed or filtered out."""
+        """Return the position after the last transaction that the replica has committed or filtered out."""
         if self._uses_gtids:
             return Position(gtids=self._member.value("SELECT @@global.gtid_slave_pos"))
         return Position(
@@ -127,7 +129,7 @@ class Replica:
         )
 
     def has_reached(self, target: Position) -> bool:
-        """Whether it has applied everything up to there."""
+        """Return whether it has applied everything up to there."""
         applied = self.refresh().applied
         if self._uses_gtids:
             ignored = map(int, re.findall(r"\d+", self._status["Replicate_Ignore_Domain_Ids"]))
@@ -186,8 +188,8 @@ class Replica:
     def _gtids(self, source: Server, position: Position) -> str:
         ignored, now = local_domains(source), by_domain(source.value("SELECT @@gtid_binlog_pos"))
         start = _in_stack(source, position.gtids) if is_stack(source) else position.gtids
-        gtids = {one: gtid for one, gtid in by_domain(start).items() if one not in ignored}
-        gtids |= {one: now[one] for one in ignored if one in now}
+        gtids = {domain: gtid for domain, gtid in by_domain(start).items() if domain not in ignored}
+        gtids |= {domain: now[domain] for domain in ignored if domain in now}
         self._member.rows("SET GLOBAL gtid_slave_pos = %s", as_list(gtids))
         return f"MASTER_USE_GTID = slave_pos, IGNORE_DOMAIN_IDS = ({','.join(map(str, ignored))})"
 
@@ -197,7 +199,7 @@ class Replica:
         self.refresh()
 
     def resume(self) -> None:
-        """The reverse of `pause`."""
+        """Undo `pause`."""
         self._member.rows("START SLAVE SQL_THREAD")
         self.refresh()
 

@@ -43,7 +43,7 @@ class Report:
 
 
 class LagTrend:
-    """Tells a growing lag from one that is being caught up."""
+    """Distinguishes a growing lag from one that is being caught up."""
 
     def __init__(self) -> None:
         self._seen = deque[tuple[float, int]]()

@@ -45,22 +45,24 @@ class Statement:
 
     @property
     def is_ddl(self) -> bool:
-        """Whether the statement is DDL; true in doubt."""
+        """Return whether the statement is DDL; true in doubt."""
         return bool(_DDL.match(self.text)) and not is_administration(decoded(self.text), self.sql_mode)
 
     @cached_property
     def _parsed(self) -> Ddl | None:
-        """None in doubt: the client's character set is not known."""
+        """Return None in doubt, since the client's character set is not known."""
         return parse(self.text.decode(), self.database, self.sql_mode) if self.text.isascii() else None
 
     def may_change(self, database: str, name: str = "") -> bool:
-        """Whether it may be about that object, or without a name about anything in that database."""
+        """Return whether it may be about that object, or without a name about anything in that database."""
         if ddl := self._parsed:
-            changed = [one.name.lower() for one in ddl.changed if one.database.lower() == database.lower()]
+            changed = [
+                table.name.lower() for table in ddl.changed if table.database.lower() == database.lower()
+            ]
             # The words include the name of a new trigger, and the new name of an event.
             is_named = ddl.kind in ("trigger", "event") and self._mentions(name)
             return not ddl.is_maintenance and any(
-                not name or one in ("", name.lower()) or is_named for one in changed
+                not name or changed_name in ("", name.lower()) or is_named for changed_name in changed
             )
         is_inside = self.database.lower() == database.lower() or self._mentions(database)
         return is_inside and (not name or self._mentions(name))
@@ -92,7 +94,7 @@ def changes_between(source: Server, start: Coordinates, end: Coordinates) -> Cha
 
 
 def changed_before(changes: Changes, read_at: Mapping[Name, Coordinates]) -> dict[Name, Statement]:
-    """The objects that may have changed before they were read, each with its statement."""
+    """Return the objects that may have changed before they were read, each with its statement."""
     return {
         name: statement
         for name, moment in read_at.items()
@@ -104,7 +106,7 @@ def changed_before(changes: Changes, read_at: Mapping[Name, Coordinates]) -> dic
 def ddl_in(
     events: Iterable[bytes], start: Coordinates, end: Coordinates, trailer: int
 ) -> Iterator[tuple[Coordinates, Statement]]:
-    """trailer: the size of an event's checksum."""
+    """Yield the DDL among the events. `trailer` is the size of an event's checksum."""
     file = start
     for event in events:
         kind = event[_TYPE]

@@ -27,7 +27,7 @@ class Server:
         self.name, self.connection, self._connect = name, connection, connect
 
     def another(self) -> "Server":
-        """A further session at the same address."""
+        """Return a further session at the same address."""
         if self._connect is None:
             message = f"{self.name}: no further session can be opened"
             raise SqlError(message)
@@ -50,36 +50,36 @@ class Server:
         return self._execute(statement, values)[1]
 
     def records(self, statement: str, *values: object) -> list[dict[str, Any]]:
-        """The rows by column name."""
+        """Return the rows by column name."""
         names, rows = self._execute(statement, values)
         return [dict(zip(names, row, strict=True)) for row in rows]
 
     def value(self, statement: str, *values: object) -> Any:
-        """The last column of the first row; None if there is no row."""
+        """Return the last column of the first row; None if there is no row."""
         rows = self.rows(statement, *values)
         return rows[0][-1] if rows else None
 
     def literal(self, value: object) -> str:
-        """A value as SQL, for statements that also contain names."""
+        """Return a value as SQL, for statements that also contain names."""
         return str(self.connection.escape(value))
 
     def status(self, name: str) -> str:
-        """A global status variable; empty if the server has none of that name."""
+        """Return a global status variable; empty if the server has none of that name."""
         return str(self.value("SHOW GLOBAL STATUS LIKE %s", name) or "")
 
     @cached_property
     def variables(self) -> dict[str, str]:
-        """The global variables at the first use in this session."""
+        """Return the global variables at the first use in this session."""
         return {str(name): str(value) for name, value in self.rows("SHOW GLOBAL VARIABLES")}
 
     @cached_property
     def is_mysql(self) -> bool:
-        """Whether it is MySQL rather than MariaDB."""
+        """Return whether it is MySQL rather than MariaDB."""
         return "mariadb" not in str(self.value("SELECT VERSION()")).lower()
 
     @cached_property
     def version(self) -> tuple[int, ...]:
-        """Such as (10, 11, 14)."""
+        """Return the version, such as (10, 11, 14)."""
         return tuple(map(int, re.findall(r"\d+", str(self.value("SELECT VERSION()")))[:3]))
 
     def _execute(
@@ -98,7 +98,7 @@ Connect = Callable[[], Server]
 
 
 def as_error(name: str, exc: Exception) -> SqlError:
-    """The client's exception as the agent's."""
+    """Return the client's exception as the agent's."""
     forget_tls_errors()
     code = exc.args[0] if exc.args and isinstance(exc.args[0], int) else 0
     text = str(exc.args[-1] if exc.args else "") or "the connection is closed"
@@ -116,7 +116,7 @@ class Login:
     authority: str = ""
 
     def connect(self, seconds: float | None = None) -> Server:
-        """A session on the first host that answers. seconds: the limit for each answer."""
+        """Return a session on the first host that answers. `seconds` is the limit for each answer."""
         failures = []
         for host in self.hosts:
             try:
@@ -126,7 +126,7 @@ class Login:
         raise SqlError("; ".join(map(str, failures)), failures[-1].code)
 
     def connect_to(self, host: str, seconds: float | None = None) -> Server:
-        """A session on one of the hosts."""
+        """Return a session on one of the hosts."""
         name = f"{host}:{self.port}"
         try:
             connection = open_session(
@@ -145,12 +145,12 @@ class Login:
 
 
 def user_databases(source: Server, wanted: Sequence[str]) -> list[str]:
-    """The source's databases that are replicated: those in `wanted`, or else all but the system's."""
+    """Return the source's databases that are replicated: those in `wanted`, or else all but the system's."""
     found = sorted(str(name) for (name,) in source.rows("SHOW DATABASES"))
     ordinary = [name for name in found if name not in SYSTEM_DATABASES and not name.startswith("#mysql50#")]
     return [name for name in ordinary if not wanted or name in wanted]
 
 
 def is_stack(server: Server) -> bool:
-    """Whether it is a member of a galera-swarm cluster."""
+    """Return whether it is a member of a galera-swarm cluster."""
     return server.variables.get("wsrep_notify_cmd", "").startswith("/opt/galera-swarm/")

@@ -75,7 +75,9 @@ def begin_reading(server: Server) -> None:
 
 
 def allow_releasing(server: Server) -> bool:
-    """Before a snapshot, in a session that writes nothing. Returns whether `release_tables` will work.
+    """Call this before a snapshot, in a session that writes nothing.
+
+    Returns whether `release_tables` will work.
 
     MariaDB keeps the locks of a session with a binary log, and switching that off takes BINLOG ADMIN.
     """
@@ -95,7 +97,7 @@ def release_tables(server: Server) -> None:
 
 
 def current_position(source: Server) -> Position:
-    """The end of the binary log. On a Galera node, it includes what other nodes have committed."""
+    """Return the end of the binary log. On a Galera node, it includes what other nodes have committed."""
     if source.is_mysql:
         end = log_end(source)
         return Position(file=end.file, offset=end.offset)
@@ -104,7 +106,7 @@ def current_position(source: Server) -> Position:
 
 
 def log_end(source: Server) -> Coordinates:
-    """Where the next transaction will be written."""
+    """Return where the next transaction will be written."""
     is_renamed = source.is_mysql and source.version >= (8, 2)
     rows = source.rows("SHOW BINARY LOG STATUS" if is_renamed else "SHOW MASTER STATUS")
     if not rows:
@@ -139,7 +141,7 @@ def _snapshot_coordinates(source: Server) -> Coordinates:
     replace them with its own. Ours never change, and so the answer counts once it has been repeated.
     """
     answers: list[dict[str, str]] = []
-    while len(answers) < 5 or any(one != answers[-1] for one in answers[-5:]):
+    while len(answers) < 5 or any(answer != answers[-1] for answer in answers[-5:]):
         answers.append(dict(source.rows("SHOW SESSION STATUS LIKE 'binlog_snapshot_%'")))
     if not answers[-1].get("Binlog_snapshot_file"):
         raise _no_log(source)
@@ -147,7 +149,7 @@ def _snapshot_coordinates(source: Server) -> Coordinates:
 
 
 def _begin_under_lock(source: Server, databases: Sequence[str]) -> Coordinates:
-    """MySQL tells a snapshot's position only while commits are locked out.
+    """MySQL reports a snapshot's position only while commits are locked out.
 
     A flush that has timed out still makes new statements wait for the tables of a long one. So the lock is
     not even requested while a long statement runs.
@@ -202,7 +204,7 @@ def _begin_unprivileged(source: Server, databases: Sequence[str]) -> Coordinates
 
 
 def _begin_locked(source: Server, locker: Server, lock: str) -> Coordinates | None:
-    """None if the lock is not granted within a second."""
+    """Return None if the lock is not granted within a second."""
     limit = "SET SESSION lock_wait_timeout = "
     locker.rows(f"{limit}1")
     try:

@@ -40,7 +40,10 @@ def despite_conflicts(write: Callable[[], object]) -> None:
 
 
 def read_pairs(server: Server, table: str) -> dict[str, str] | None:
-    """The rows of STATE or READ_ONLY, with all that the cluster has committed; None without the table."""
+    """Return the rows of STATE or READ_ONLY, with all that the cluster has committed.
+
+    The result is None without the table.
+    """
     try:
         return dict(server.rows(f"SET STATEMENT wsrep_sync_wait = 1 FOR SELECT name, value FROM {table}"))
     except SqlError as exc:
@@ -50,30 +53,32 @@ def read_pairs(server: Server, table: str) -> dict[str, str] | None:
 
 
 def former_gtids(state: Mapping[str, str]) -> list[str]:
-    """By the rows of STATE: each member's last transaction in a GTID domain that the cluster has left."""
+    """Return, from the rows of STATE, each member's last transaction in a GTID domain that the cluster has
+    left.
+    """
     return [name.removeprefix(_FORMER) for name in state if name.startswith(_FORMER)]
 
 
 def make_read_only(cluster: Server) -> None:
-    """Tells the members of a galera-swarm cluster to refuse writes."""
+    """Makes the members of a galera-swarm cluster refuse writes."""
     if read_pairs(cluster, READ_ONLY) is None:
         cluster.rows(f"CREATE TABLE IF NOT EXISTS {READ_ONLY} {_PAIRS}")
 
 
 def is_read_only(cluster: Server) -> bool:
-    """Whether every member in the view has confirmed it."""
+    """Return whether every member in the view has confirmed it."""
     confirmed = read_pairs(cluster, READ_ONLY) or {}
     members = cluster.rows("SELECT node_name FROM mysql.wsrep_cluster_members")
     return bool(members) and all(f"member {name}" in confirmed for (name,) in members)
 
 
 def is_writable(server: Server) -> bool:
-    """Whether this server has read_only off now."""
+    """Return whether this server has read_only off now."""
     return server.value("SELECT @@global.read_only") in (0, "OFF")
 
 
 def make_writable(cluster: Server) -> None:
-    """Tells the members to accept writes."""
+    """Makes the members accept writes."""
     cluster.rows(f"DROP TABLE IF EXISTS {READ_ONLY}")
 
 
@@ -94,42 +99,44 @@ class State:
 
     @property
     def phase(self) -> str:
-        """The current phase; see the module's docstring."""
+        """Return the current phase; see the module's docstring."""
         return self._values["phase"]
 
     @property
     def is_copying(self) -> bool:
-        """Whether all data or some tables are being copied."""
+        """Return whether all data or some tables are being copied."""
         return self.phase == "copying" or (self.phase == "following" and bool(self.stored.get("repair")))
 
     @property
     def is_ours(self) -> bool:
-        """Whether this member is the holder."""
+        """Return whether this member is the holder."""
         return self._values["holder"] == self._identity
 
     @property
     def stored(self) -> Stored:
-        """The values that `set` has stored."""
+        """Return the values that `set` has stored."""
         return decode(self._values)
 
     @property
     def stopped(self) -> str | None:
-        """Why replication must not go on, if so."""
+        """Return why replication must not go on, if so."""
         return self.stored.get("stopped")
 
     @property
     def position(self) -> Position:
-        """The source's position at the last checkpoint."""
+        """Return the source's position at the last checkpoint."""
         return Position(**self.stored["position"])
 
     @property
     def repaired_tables(self) -> list[str]:
-        """The tables that are being copied again, as DATABASE.TABLE."""
-        return [".".join(one) for one in repair["tables"]] if (repair := self.stored.get("repair")) else []
+        """Return the tables that are being copied again, as DATABASE.TABLE."""
+        return (
+            [".".join(table) for table in repair["tables"]] if (repair := self.stored.get("repair")) else []
+        )
 
     @property
     def former_gtids(self) -> list[str]:
-        """This cluster's last GTIDs in domains that it has left."""
+        """Return this cluster's last GTIDs in domains that it has left."""
         return former_gtids(self._values)
 
     def add_former_gtid(self, gtid: str) -> None:

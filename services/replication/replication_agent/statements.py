@@ -1,4 +1,4 @@
-"""Tells what kind of statement a binary log holds."""
+"""Classifies the statements in a binary log."""
 
 import re
 from collections.abc import Iterator
@@ -11,7 +11,7 @@ _ADMINISTRATION = re.compile(
     r"(grant|revoke|flush|(create( or replace)?|alter|drop|rename) (user|role|server)"
     r"|set (password|default role)|alter instance|analyze .* (update|drop) histogram on) "
 )
-_WORDS_THAT_TELL = 12
+_LEADING_WORDS = 12
 _LATIN1 = {0xDC00 + byte: byte for byte in range(0x80, 0x100)}
 
 
@@ -26,10 +26,10 @@ def _texts(statement: str, sql_mode: str) -> Iterator[str]:
 
 
 def parts(statement: str, sql_mode: str) -> Iterator[str]:
-    """Its tokens after any `SET STATEMENT … FOR`. Quoted names have backticks, and `@` stands alone."""
+    """Yield its tokens after any `SET STATEMENT … FOR`. Quoted names have backticks, and `@` stands alone."""
     found = _texts(statement, sql_mode)
     first = list(islice(found, 2))
-    if [one.lower() for one in first] == ["set", "statement"]:
+    if [token.lower() for token in first] == ["set", "statement"]:
         yield from islice(dropwhile(lambda word: word.lower() != "for", found), 1, None)
     else:
         yield from first
@@ -37,7 +37,7 @@ def parts(statement: str, sql_mode: str) -> Iterator[str]:
 
 
 def words(statement: str, sql_mode: str = "") -> Iterator[str]:
-    """Its parts in lower case."""
+    """Return its parts in lower case."""
     return map(str.lower, parts(statement, sql_mode))
 
 
@@ -47,5 +47,5 @@ def decoded(statement: bytes) -> str:
 
 
 def is_administration(statement: str, sql_mode: str = "") -> bool:
-    """Whether it changes accounts, or the source's caches or statistics, and no data or schema."""
-    return bool(_ADMINISTRATION.match(" ".join(islice(words(statement, sql_mode), _WORDS_THAT_TELL)) + " "))
+    """Return whether it changes accounts, or the source's caches or statistics, and no data or schema."""
+    return bool(_ADMINISTRATION.match(" ".join(islice(words(statement, sql_mode), _LEADING_WORDS)) + " "))

@@ -78,12 +78,15 @@ class Stored(TypedDict, total=False):
 
 
 def decode(rows: Mapping[str, str]) -> Stored:
-    """From the rows of this or another stack."""
+    """Decode the rows of this or another stack."""
     return cast("Stored", {name: json.loads(rows[name]) for name in Stored.__annotations__ if name in rows})
 
 
 def remedy(stored: Stored) -> Remedy | None:
-    """None unless replication is stopped. Release 0.4.0 stored only a message that ends in the command."""
+    """Return None unless replication is stopped.
+
+    Release 0.4.0 stored only a message that ends in the command.
+    """
     if not (stopped := stored.get("stopped")):
         return None
     if "remedy" in stored and stored["remedy"]["of"] == stopped:

@@ -42,13 +42,13 @@ _ZONE_NAME = re.compile(r"[\w/+:-]+")
 
 
 def _sealed(event: bytearray, with_checksum: bool) -> bytes:
-    """The event with its length and checksum updated."""
+    """Return the event with its length and checksum updated."""
     struct.pack_into("<I", event, 9, len(event) + 4 * with_checksum)
     return bytes(event) + zlib.crc32(event).to_bytes(4, "little") * with_checksum
 
 
 def _regrouped(gtid: bytes, flags: int, domain: int | None = None) -> bytes:
-    """A GTID event of another kind. With a domain it is a new GTID, whose number is the time."""
+    """Return a GTID event of another kind. With a domain it is a new GTID, whose number is the time."""
     with_checksum = has_checksum(gtid)
     event = bytearray(gtid[: len(gtid) - 4 * with_checksum])
     event[HEADER_BYTES + 12] = event[HEADER_BYTES + 12] & ~(STANDALONE | DDL) | flags
@@ -78,7 +78,7 @@ class Query:
 
     @property
     def zone(self) -> str:
-        """Its session's time zone; empty unless the statement has used it."""
+        """Return its session's time zone; empty unless the statement has used it."""
         at = self._zone_at()
         return self._head[at + 1 : at + 1 + self._head[at]].decode() if at else ""
 
@@ -96,8 +96,8 @@ class Query:
         struct.pack_into("<H", head, HEADER_BYTES + 11, len(self.variables))
         self._head = bytes(head)
 
-    def saying(self, text: bytes) -> bytes:
-        """The event with another statement, which is expected to succeed."""
+    def with_text(self, text: bytes) -> bytes:
+        """Return the event with another statement, which is expected to succeed."""
         event = bytearray(self._head + text)
         if event[4] == LOAD_QUERY:
             del event[self.variables.start - LOAD_HEAD_BYTES : self.variables.start]
@@ -114,8 +114,10 @@ class Query:
         self._head = bytes(head)
 
     def blanked(self) -> bytes:
-        """The event with a comment of the same length as its text, since a replica of MySQL counts bytes."""
-        return self.saying(b"#".ljust(len(self._raw)))
+        """Return the event with a comment of the same length as its text, since a replica of MySQL counts
+        bytes.
+        """
+        return self.with_text(b"#".ljust(len(self._raw)))
 
 
 class Rewriter:
@@ -134,11 +136,11 @@ class Rewriter:
 
     @property
     def is_holding(self) -> bool:
-        """Whether it has to see the next event, whatever its type."""
+        """Return whether it has to see the next event, whatever its type."""
         return self._held is not None
 
     def take(self, event: bytes) -> list[bytes]:
-        """The events to send now. Raises StopError at a statement that must not be applied."""
+        """Return the events to send now. Raises StopError at a statement that must not be applied."""
         if event[4] == HEARTBEAT:
             return [event if self._keeps_lengths else _at_last_offset(event)]
         held, self._held = [self._held] if self._held else [], None
@@ -153,19 +155,19 @@ class Rewriter:
             return [*held, event if ddl else query.blanked()]
         if query.error:
             cause = f"a statement failed on the source with error {query.error}, after changing something"
-            raise stop(cause, statement, self._scope.replicated([one for one in ddl.changed if one.name]))
+            raise stop(cause, statement, self._scope.replicated([name for name in ddl.changed if name.name]))
         prefix = self._settle_zone(query, statement, ddl)
         if ddl.kind == "table" and ddl.verb in ("create", "alter"):
             query.tolerate_options()
         if held and (create := _CREATE_TABLE.match(query.text)):
             # A statement of its own, which is run again if its rows have not been committed.
-            repeatable = query.saying(prefix + b"CREATE OR REPLACE TABLE " + query.text[create.end() :])
+            repeatable = query.with_text(prefix + b"CREATE OR REPLACE TABLE " + query.text[create.end() :])
             return [
                 _regrouped(held[0], STANDALONE | DDL, self._spare_domain),
                 repeatable,
                 _regrouped(held[0], 0),
             ]
-        return [*held, query.saying(prefix + query.text)]
+        return [*held, query.with_text(prefix + query.text)]
 
     def _settle_zone(self, query: Query, statement: str, ddl: Ddl) -> bytes:
         """Returns a prefix that sets the statement's time zone on the other members.

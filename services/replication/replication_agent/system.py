@@ -8,8 +8,11 @@ from contextlib import contextmanager, suppress
 from .config import Config
 
 
-def say(text: str) -> None:
-    """One line of the log, or of a command's output. A command goes on when its operator has disconnected."""
+def log_line(text: str) -> None:
+    """Write one line of the log, or of a command's output.
+
+    A command goes on when its operator has disconnected.
+    """
     with suppress(OSError):
         print(text, flush=True)
 
@@ -29,7 +32,7 @@ class Timer:
         self._seconds, self._next = seconds, 0.0
 
     def is_due(self) -> bool:
-        """True once in each period."""
+        """Return True once in each period."""
         if time.monotonic() < self._next:
             return False
         self.restart()

@@ -64,7 +64,7 @@ def begin_following(
     member: Server, state: State, position: Position, history: str, log: LogFile | None = None
 ) -> None:
     """Record that the cluster's data is the source's at this position."""
-    member.rows("TRUNCATE mysql.gtid_slave_pos")  # on all members: it tells of an earlier source
+    member.rows("TRUNCATE mysql.gtid_slave_pos")  # on all members: it refers to an earlier source
     _mark(member, position)
     state.set(
         phase="following",
@@ -103,7 +103,7 @@ def checkpoint(member: Server, state: State, replica: Replica) -> None:
 
 
 def record(member: Server, state: State, applied: Position) -> None:
-    """As `checkpoint`, while the replica applies nothing."""
+    """Act like `checkpoint`, while the replica applies nothing."""
     if not applied.file:
         stored = state.position.gtids
         applied = Position(
@@ -132,7 +132,7 @@ def start_replica(
 
 
 def resume_point(config: Config, source: Server, member: Server, state: State) -> Position:
-    """As `_exact_position`, if the source still has all that the cluster has applied."""
+    """Return `_exact_position`, if the source still has all that the cluster has applied."""
     require_same_log(source, state.stored.get("log"))
     if source.is_mysql:  # the exact position is looked up in its log
         require_continuity(source, state.position, state.stored.get("log"))
@@ -175,7 +175,10 @@ def _mark(member: Server, position: Position) -> None:
 
 
 def _exact_position(config: Config, source: Server, member: Server, state: State) -> Position:
-    """The position after the last transaction that any member applied. No replica thread may be running."""
+    """Return the position after the last transaction that any member applied.
+
+    No replica thread may be running.
+    """
     if state.stored.get("history") not in ("", history_of(source)):
         message = (
             f"{source.name} has been restored from a backup, or is not the server that was copied: correct"

@@ -16,7 +16,7 @@ from .replica import Replica
 from .schema_changes import Changes, changes_between
 from .server import Server, user_databases
 from .snapshot import Coordinates, log_end
-from .system import say
+from .system import log_line
 from .upkeep import catch_up, checkpoint
 
 #: Comparisons of an object that DDL keeps changing.
@@ -26,7 +26,7 @@ _NAMES_SHOWN = 20
 
 @contextmanager
 def member_sessions(config: Config, seconds: float | None = None) -> Iterator[list[Server]]:
-    """A session on each member, this agent's first. Raises ReplicationError if a member is missing."""
+    """Yield a session on each member, this agent's first. Raises ReplicationError if a member is missing."""
     with ExitStack() as stack:
         own = stack.enter_context(config.member.connect(seconds))
         own.name = own.variables["wsrep_node_name"]
@@ -51,23 +51,23 @@ def compare_members(
     reach: Callable[[Position], None],
     resume: Callable[[], None] = lambda: None,
     only: Callable[[Name], bool] = lambda _: True,
-    progress: Callable[[str], None] = say,
+    progress: Callable[[str], None] = log_line,
 ) -> tuple[Comparison, list[str]]:
-    """The result and the members' names. reach: makes the replica apply exactly up to a position."""
+    """Return the result and the members' names. `reach` makes the replica apply exactly up to a position."""
     with config.source.connect() as source, member_sessions(config) as (own, *others):
         databases = user_databases(source, config.databases)
         # A database that the source has dropped must be gone here too, unless it is the cluster's own.
         databases += [name for name in config.databases if name not in databases]
         found = compare(source, own, databases, reach, resume, progress, others=others, only=only)
-        return found, [one.name for one in (own, *others)]
+        return found, [side.name for side in (own, *others)]
 
 
 def way_out(found: Comparison) -> list[str]:
-    """What repairs the differences, as a line if there are any."""
+    """Return what repairs the differences, as a line if there are any."""
     names = sorted(found.differing)
     if not names:
         return []
-    if not all(one.name for one in names):
+    if not all(name.name for name in names):
         return ["Correct the database on the source, or run `galera-swarm recopy`."]
     command = recopy_command(names) if len(names) <= _NAMES_SHOWN else "galera-swarm recopy --differing"
     return [f"`{command}` copies only these again."]
@@ -95,7 +95,7 @@ class Verification:
         return replace(found, tables=whole.tables, rows=whole.rows)
 
     def verdict(self, found: Comparison) -> str:
-        """The last line of a comparison's output."""
+        """Return the last line of a comparison's output."""
         result = (
             "differs from" if found.differing else "may differ from" if found.undecided else "is equal to"
         )
@@ -120,18 +120,22 @@ class Verification:
         return found
 
     def _doubtful(self) -> Callable[[Name], bool] | None:
-        """Tells which objects are undecided, or have had DDL since the last call; None if none have."""
+        """Returns which objects are undecided, or have had DDL since the last call; None if none have."""
         with self._config.member.connect() as reader:
             end = log_end(reader)
             changes: Changes = changes_between(reader, self._since or end, end)
             databases = user_databases(reader, ())
         statements = [
-            one for _, one in changes if any(map(one.may_change, [*databases, *self._config.databases]))
+            statement
+            for _, statement in changes
+            if any(map(statement.may_change, [*databases, *self._config.databases]))
         ]
         self._since = end
         if not statements and not self._undecided:
             return None
-        return lambda name: name in self._undecided or any(one.may_change(*name) for one in statements)
+        return lambda name: (
+            name in self._undecided or any(statement.may_change(*name) for statement in statements)
+        )
 
     def confirm(self, last: Position | None) -> None:
         """Checks again once the source is read-only and the cluster has reached its last position.

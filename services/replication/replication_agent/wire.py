@@ -21,21 +21,21 @@ from .server import Server, as_error
 #: A packet of this size is continued in the next one.
 _FULL = 0xFFFFFF
 _NULL, _END, _ERROR = 0xFB, 0xFE, 0xFF
-#: The first byte of a longer value tells how many bytes its length has.
+#: The first byte of a longer value gives how many bytes its length has.
 _LENGTH_BYTES = {0xFC: 2, 0xFD: 3, 0xFE: 8}
 _STOP_AT_THE_END = 1
 _KEEPALIVE = {socket.TCP_KEEPIDLE: 30, socket.TCP_KEEPINTVL: 10, socket.TCP_KEEPCNT: 6}
 
 
 def raw_rows(server: Server, select: str) -> Iterator[bytes]:
-    """Each row for `fields`. The session is unusable unless all of them are read."""
+    """Return each row for `fields`. The session is unusable unless all of them are read."""
     for _ in _packets(server, (COMMAND.COM_QUERY, select.encode())):
         pass  # the description of the columns
     return _packets(server)
 
 
 def fields(row: bytes) -> list[memoryview | None]:
-    """The values of a row, in the text protocol."""
+    """Return the values of a row, in the text protocol."""
     found: list[memoryview | None] = []
     view, at = memoryview(row), 0
     while at < len(row):
@@ -53,7 +53,7 @@ def fields(row: bytes) -> list[memoryview | None]:
 
 
 def log_events(server: Server, file: str, offset: int) -> Iterator[bytes]:
-    """The binary log from there to its end, each event after one zero byte. `reconnect` has to follow.
+    """Return the binary log from there to its end, each event after one zero byte. `reconnect` has to follow.
 
     The request has server id 0, so it displaces no replica.
     """
@@ -88,7 +88,7 @@ def interrupt(server: Server) -> None:
 
 
 def warning_count(server: Server) -> int:
-    """The number of warnings from the last statement."""
+    """Return the number of warnings from the last statement."""
     return int(_internals(server)._result.warning_count)
 
 

@@ -15,7 +15,7 @@ _FIRST_YEAR = 2000
 
 
 def offsets(server: Server, zone: str) -> tuple[int, ...]:
-    """Minutes east of UTC in January and July of each year, up to the next."""
+    """Return the minutes east of UTC in January and July of each year, up to the next."""
     years = range(_FIRST_YEAR, datetime.now(UTC).year + 2)
     days = [f"'{year}-{month}-15 12:00:00'" for year in years for month in ("01", "07")]
     name = server.literal(zone)
@@ -24,7 +24,7 @@ def offsets(server: Server, zone: str) -> tuple[int, ...]:
 
 
 def as_offset(minutes: int) -> str:
-    """Such as `+09:00`."""
+    """Return the offset as text, such as `+09:00`."""
     return f"{'-' if minutes < 0 else '+'}{abs(minutes) // 60:02}:{abs(minutes) % 60:02}"
 
 
@@ -39,7 +39,7 @@ class Zones:
     default: frozenset[str] = frozenset({SYSTEM})
 
     def on_cluster(self, zone: str) -> str:
-        """The name in the cluster of a zone of the source."""
+        """Return the name in the cluster of a zone of the source."""
         return self.system if zone == SYSTEM else zone
 
 

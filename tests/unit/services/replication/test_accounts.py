@@ -39,7 +39,12 @@ def granted(*grants: Grant) -> Account:
         ),
         (
             "GRANT BACKUP_ADMIN,XA_RECOVER_ADMIN ON *.* TO `app`@`%` WITH GRANT OPTION",
-            Grants({Grant(GLOBAL, one) for one in ("BACKUP_ADMIN", "XA_RECOVER_ADMIN", "GRANT OPTION")}),
+            Grants(
+                {
+                    Grant(GLOBAL, privilege)
+                    for privilege in ("BACKUP_ADMIN", "XA_RECOVER_ADMIN", "GRANT OPTION")
+                }
+            ),
         ),
         (
             "GRANT SELECT (a, `b`), SHOW VIEW ON `shop`.`t` TO 'app'@'%'",
@@ -100,7 +105,7 @@ KNOWN = {"SELECT", "EXECUTE", "EVENT", "SUPER", "SET USER", "CONNECTION ADMIN", 
     ],
 )
 def test_privileges_in_the_members_terms(grant: Grant, split_super: bool, expected: set[str]) -> None:
-    assert {one.privilege for one in translated([grant], KNOWN, split_super=split_super)} == expected
+    assert {result.privilege for result in translated([grant], KNOWN, split_super=split_super)} == expected
 
 
 @pytest.mark.parametrize(
@@ -191,4 +196,4 @@ def test_a_mark_stands_for_read_only_admin(
 ) -> None:
     old, new = (granted(READ_ONLY_ADMIN) if holds else APP for holds in (had, has))
     statements = changes(*as_demoted(old, new, held, is_read_only=is_read_only), repr)
-    assert [one.removesuffix(" `app`@`%`") for one in statements] == expected
+    assert [statement.removesuffix(" `app`@`%`") for statement in statements] == expected

@@ -52,7 +52,11 @@ def source(**changes: Any) -> Source:
 
 def findings(changes: dict[str, Any], cluster: Cluster = CLUSTER) -> list[tuple[str, bool]]:
     found = server_findings(source(**changes), cluster, ["shop"])
-    return [(one.text, one.is_warning) for one in found if not one.text.startswith("Avoid schema changes")]
+    return [
+        (finding.text, finding.is_warning)
+        for finding in found
+        if not finding.text.startswith("Avoid schema changes")
+    ]
 
 
 @pytest.mark.parametrize(

@@ -34,12 +34,12 @@ def encoded(*values: bytes | None) -> bytes:
         mark, width = (0xFC, 2) if size < 1 << 16 else (0xFD, 3) if size < 1 << 24 else (0xFE, 8)
         return bytes([mark]) + size.to_bytes(width, "little")
 
-    return b"".join(b"\xfb" if one is None else length(len(one)) + one for one in values)
+    return b"".join(b"\xfb" if value is None else length(len(value)) + value for value in values)
 
 
 def framed(*payloads: bytes) -> bytes:
-    pieces = [one[at : at + FULL] for one in payloads for at in range(0, len(one) + 1, FULL)]
-    return b"".join(len(one).to_bytes(3, "little") + b"\0" + one for one in pieces)
+    pieces = [payload[at : at + FULL] for payload in payloads for at in range(0, len(payload) + 1, FULL)]
+    return b"".join(len(piece).to_bytes(3, "little") + b"\0" + piece for piece in pieces)
 
 
 def rows_from(stream: bytes) -> list[bytes]:
@@ -57,7 +57,7 @@ def test_values_are_read_as_they_were_sent(values: list[bytes | None]) -> None:
 @pytest.mark.parametrize("size", [FULL - 5, FULL - 4, FULL - 3, FULL + 1, 2 * FULL - 9])
 def test_a_row_may_span_packets(size: int) -> None:
     rows = [encoded(bytes(size)), encoded(b"next")]
-    assert [len(one) for one in rows_from(framed(*rows, END))] == [len(one) for one in rows]
+    assert [len(row) for row in rows_from(framed(*rows, END))] == [len(row) for row in rows]
 
 
 @pytest.mark.parametrize("size", [10, FULL + 10])
@@ -166,6 +166,6 @@ def test_ddl_is_found_across_files_and_counts_only_before_the_table_was_read(tra
         query(300, b"TRUNCATE d", trailer),
     ]
     changes = list(ddl_in(events, at(999999, 400), at(1000000, 200), trailer))
-    assert [one.text for _, one in changes] == [b"TRUNCATE a", b"TRUNCATE b", b"TRUNCATE c"]
-    read_at = {Name("shop", one): at(1000000, 100) for one in "abc"}
+    assert [statement.text for _, statement in changes] == [b"TRUNCATE a", b"TRUNCATE b", b"TRUNCATE c"]
+    read_at = {Name("shop", name): at(1000000, 100) for name in "abc"}
     assert list(changed_before(changes, read_at)) == [Name("shop", "a"), Name("shop", "b")]

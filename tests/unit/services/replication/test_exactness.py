@@ -60,7 +60,7 @@ STOPS = [
 def test_what_stops_replication(statement: str, cause: str, table: str) -> None:
     with pytest.raises(StopError, match=cause) as caught:
         judge(statement, "shop", SHOP)
-    assert [".".join(one) for one in caught.value.tables] == [table] * bool(table)
+    assert [".".join(name) for name in caught.value.tables] == [table] * bool(table)
     assert caught.value.needs_comparison == (cause in (ROWS, "unknown kind"))
     assert statement in str(caught.value)
     assert ("binlog_format" in str(caught.value)) == (cause == ROWS)
@@ -146,7 +146,7 @@ def test_statements_while_a_table_is_copied_again(statement: str, further: str |
         assert ("shop", further) in caught.value.tables
 
 
-@given(st.lists(st.sampled_from(" ".join(one[0] for one in STOPS).split()), max_size=12))
+@given(st.lists(st.sampled_from(" ".join(stop[0] for stop in STOPS).split()), max_size=12))
 def test_any_text_is_judged_without_a_crash(parts: list[str]) -> None:
     with suppress(StopError):
         assert judge(" ".join(["ALTER", *parts]), "shop", SHOP) is not None

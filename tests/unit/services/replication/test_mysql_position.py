@@ -62,7 +62,9 @@ def test_replication_resumes_after_the_last_applied_transaction(
     member: list[Transaction] = []
     for transaction in filter(None, map(filtered, done)):
         member += [*data.draw(st.lists(st.sampled_from(OWN), max_size=1)), transaction]
-    assert resumed(source, member) == max((n for n, one in enumerate(done, 1) if filtered(one)), default=0)
+    assert resumed(source, member) == max(
+        (n for n, event in enumerate(done, 1) if filtered(event)), default=0
+    )
 
 
 A: Transaction = [("Write", "shop.a")]

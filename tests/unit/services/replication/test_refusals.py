@@ -76,7 +76,7 @@ def test_recopy_spares_a_primary(
     ],
 )
 def test_a_cutover_must_reach_every_server_that_takes_writes(servers: list[MagicMock], refusal: str) -> None:
-    hosts = {f"host-{n}": one for n, one in enumerate(servers)}
+    hosts = {f"host-{n}": server for n, server in enumerate(servers)}
     login = MagicMock(hosts=list(hosts), connect_to=lambda host, _: hosts[host])
     with pytest.raises(ReplicationError, match=refusal) if refusal else nullcontext():
         assert list(plan_fence(servers[0], login)["before"]) == list(hosts)

@@ -91,9 +91,9 @@ def test_create_table_select_becomes_a_repeatable_statement_and_a_transaction() 
     rewriter = Rewriter(Scope(), 9)
     rest = [event(ROWS, b"rows"), event(XID, b"12345678")]
     taken = [
-        one
+        event
         for given in (gtid(32), query(b"CREATE TABLE `t` (id INT)"), *rest)
-        for one in rewriter.take(given)
+        for event in rewriter.take(given)
     ]
     assert Query(taken[1]).text == b"CREATE OR REPLACE TABLE `t` (id INT)"
     number = int.from_bytes(taken[0][19:27], "little")
@@ -164,7 +164,9 @@ class FakeSocket:
 
 def relayed(payloads: list[bytes], piece: int) -> tuple[bytes, bytes]:
     numbered = enumerate(payloads, start=1)
-    sent = b"".join(len(one).to_bytes(3, "little") + bytes([number % 256]) + one for number, one in numbered)
+    sent = b"".join(
+        len(event).to_bytes(3, "little") + bytes([number % 256]) + event for number, event in numbered
+    )
     replica = FakeSocket()
     with suppress(EOFError):
         pass_events(FakeSocket(sent, piece), replica, Rewriter(Scope(), 9))
@@ -182,7 +184,7 @@ GROUPS = st.sampled_from(
 
 @given(st.lists(GROUPS, max_size=120), st.integers(1, 400))
 def test_other_events_arrive_unchanged_however_they_are_cut(groups: list[list[bytes]], piece: int) -> None:
-    sent, arrived = relayed([*(b"\0" + one for group in groups for one in group), b"\xfe\0\0\2\0"], piece)
+    sent, arrived = relayed([*(b"\0" + event for group in groups for event in group), b"\xfe\0\0\2\0"], piece)
     assert arrived == sent
 
 
@@ -233,7 +235,9 @@ def test_the_rest_of_a_large_event_is_not_taken_for_an_event() -> None:
 
 def test_all_before_a_refused_statement_arrives_and_nothing_after_it() -> None:
     events = [gtid(0), event(ROWS, b"rows"), query(b"DELETE FROM t"), event(XID, b"12345678")]
-    packets = [(len(one) + 1).to_bytes(3, "little") + bytes([n, 0]) + one for n, one in enumerate(events, 1)]
+    packets = [
+        (len(event) + 1).to_bytes(3, "little") + bytes([n, 0]) + event for n, event in enumerate(events, 1)
+    ]
     replica = FakeSocket()
     with pytest.raises(StopError):
         pass_events(FakeSocket(b"".join(packets), 1 << 16), replica, Rewriter(Scope(), 9))
