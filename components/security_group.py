@@ -10,7 +10,7 @@ from providers.softlayer import SecurityGroup, SecurityGroupArgs, mark_of
 from settings import Settings
 
 
-def doors(plan: FirewallPlan) -> list[dict[str, Any]]:
+def group_rules(plan: FirewallPlan) -> list[dict[str, Any]]:
     """Return the server firewall's public ports as security group rules, SSH first.
 
     IPv4 only: no server is ordered with an IPv6 address.
@@ -35,7 +35,7 @@ def security_group(settings: Settings, opts: pulumi.ResourceOptions) -> pulumi.O
             endpoint=settings.cloud.endpoint,
             group_name=f"galera-swarm-{settings.first_name}-{settings.servers[0].domain}",
             mark=mark_of(settings.first_name),
-            rules=doors(host_plan(settings, settings.servers[0]).firewall),
+            rules=group_rules(host_plan(settings, settings.servers[0]).firewall),
         ),
         opts,
     )

@@ -122,7 +122,7 @@ _UNENCRYPTED: Final = {
 
 
 def _advice(written: DatabaseTls, chosen: DatabaseTls, new: MemberTls) -> str:
-    """Return how to get the TLS of a new stack, as a clause for `running.told`."""
+    """Return how to get the TLS of a new stack, as a clause for `running.upgrade_note`."""
     left = [("SQL", "database.tls.clients: optional")] if chosen.clients == "none" else []
     if new == MemberTls() or (left and _is_set(written, "clients")):
         return ""

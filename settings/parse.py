@@ -77,7 +77,7 @@ def parse(
     problems = _problems(shape, context, encrypted, extra_checks)
     if any(problem.severity == "error" for problem in problems):
         return problems
-    note = running.told(kept, without_tls)
+    note = running.upgrade_note(kept, without_tls)
     record = changes.record(shape.config.model_dump(by_alias=True, exclude_unset=True), secret_keys or ())
     return Settings(
         stack=stack,

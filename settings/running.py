@@ -132,14 +132,14 @@ def kept(config: StackConfig, running: Images) -> tuple[StackConfig, tuple[Kept,
     return config.model_copy(update=sections), tuple(found)
 
 
-def told(kept_ones: Sequence[Kept], tls: str = "") -> str:
+def upgrade_note(kept_images: Sequence[Kept], tls: str = "") -> str:
     """Return one sentence on the kept images and how to upgrade them; empty if there is nothing to report.
 
     tls: the note from `default_tls.settled`.
     """
     ways = {
         kept_image: ", then ".join(release_series.way(kept_image.image, kept_image.newest))
-        for kept_image in kept_ones
+        for kept_image in kept_images
     }
     each = [
         f"{kept_image.image} (new stacks get {kept_image.newest}; set {kept_image.key}: {way})"

@@ -26,7 +26,7 @@ def upkeep(sections: Mapping[str, Any], now: StackNow, today: date, outputs: Out
     ours = [(str(service["Image"]), found) for service in now.services if (found := _runs(service, config))]
     _, kept = running.kept(config, {product.key: image for image, (product, _) in ours})
     tls = _tls(outputs)
-    note = running.told(kept, default_tls.settled(config, tls)[1] if tls else "")
+    note = running.upgrade_note(kept, default_tls.settled(config, tls)[1] if tls else "")
     newest = running.newest_images(config).values() if config.cloud.is_on_this_machine else ()
     spared = [release_series.runs(image) for image in newest]
     releases = [found for _, found in ours if found not in spared]

@@ -125,7 +125,7 @@ def transfer(session: Server) -> None:
 
 @contextmanager
 def replica(source: Source, cluster: Members, position: Position) -> Iterator[Callable[..., Comparison]]:
-    """Member 1 replicates from that position. Yields the comparison, which takes `say`."""
+    """Member 1 replicates from that position. Yields the comparison, which takes `progress`."""
     with login(cluster).connect() as control:
         start = (
             f"MASTER_USE_GTID = no, MASTER_LOG_FILE = '{position.file}', MASTER_LOG_POS = {position.offset}"
@@ -153,10 +153,12 @@ def replica(source: Source, cluster: Members, position: Position) -> Iterator[Ca
             eventually("the replica reaches the position", lambda: has_reached(target))
             control.rows("STOP SLAVE")
 
-        def compared(databases: Sequence[str], say: Callable[[str], None] = print) -> Comparison:
+        def compared(databases: Sequence[str], progress: Callable[[str], None] = print) -> Comparison:
             control.rows("STOP SLAVE")
             with source.login.connect() as theirs, login(cluster).connect() as ours:
-                return compare(theirs, ours, databases, catch_up, lambda: control.value("START SLAVE"), say)
+                return compare(
+                    theirs, ours, databases, catch_up, lambda: control.value("START SLAVE"), progress
+                )
 
         try:
             yield compared
