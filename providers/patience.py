@@ -49,12 +49,13 @@ class Patience:
         gives_up: Callable[[str], Found],
         passing: tuple[type[Exception], ...] = (),
         let_go: Callable[[], object] = lambda: None,
-        told: Callable[[str], str] = str,
+        describe: Callable[[str], str] = str,
         by_reason: bool = False,
+        told: Callable[[str], str] | None = None,  # The former name of `describe`.
     ) -> Found:
         """Poll `look` until it returns something other than NotYet, and print progress meanwhile.
 
-        who, told: the prefix of a progress line, and a function that turns a reason into the rest.
+        who, describe: the prefix of a progress line, and a function that turns a reason into the rest.
         gives_up: called with the last reason on timeout. It raises, or returns the result.
         passing: transient errors, treated as NotYet. let_go: called after each, to drop a broken session.
         by_reason: count each new reason as progress; otherwise `look` reports progress through `saw`.
@@ -74,7 +75,7 @@ class Patience:
                 self.saw("reasons", len(reasons))
             if self.is_time_to_report():
                 try:
-                    message = told(reason)
+                    message = (told or describe)(reason)
                 except passing as exc:
                     message = str(exc)
                     let_go()

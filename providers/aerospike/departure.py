@@ -204,7 +204,7 @@ class Departure:
             poll,
             who=self.leaver,
             gives_up=fail,
-            told=lambda reason: f"leaving, waits for {what}: {reason}",
+            describe=lambda reason: f"leaving, waits for {what}: {reason}",
             by_reason=True,
         )
 

@@ -117,7 +117,7 @@ def _converge(props: Mapping[str, Any], gone: Any) -> None:
         who="Consul's ACL system",
         gives_up=fail,
         passing=(SshError, ConsulError),
-        told=lambda reason: f"has to wait: {reason}",
+        describe=lambda reason: f"has to wait: {reason}",
     )
 
 

@@ -33,7 +33,7 @@ def leave(props: Mapping[str, Any]) -> None:
         who=name,
         gives_up=lambda reason: _still_listed(name, reason),
         passing=(SshError,),
-        told=lambda reason: f"leaving, {reason}",
+        describe=lambda reason: f"leaving, {reason}",
     )
 
 

@@ -117,7 +117,7 @@ class _Wait:
             who=self._name,
             gives_up=self._fail,
             passing=(SshError,),
-            told=lambda reason: f"{reason}; {self._detail}" if self._detail else reason,
+            describe=lambda reason: f"{reason}; {self._detail}" if self._detail else reason,
         )
 
     def _fail(self, reason: str) -> NoReturn:

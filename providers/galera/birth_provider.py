@@ -193,7 +193,7 @@ class _Bootstrap:
                 gives_up=self._fail,
                 passing=(ConnectionLostError, CommandTimedOutError, UnreachableError),
                 let_go=self._disconnect,
-                told=self._progress_text,
+                describe=self._progress_text,
             )
 
     def _disconnect(self) -> None:

@@ -194,7 +194,7 @@ def _await_rest(props: Mapping[str, Any], patience: Patience, *, leaving: int) -
         poll,
         who=f"{props['service']} on {props['hostname']}",
         gives_up=fail,
-        told=lambda reason: f"waits for the others: {reason}",
+        describe=lambda reason: f"waits for the others: {reason}",
     )
 
 

@@ -82,7 +82,7 @@ class SyncedWait:
             gives_up=fail,
             passing=(SshError, SwarmError),
             let_go=self._disconnect,
-            told=self._progress_text,
+            describe=self._progress_text,
         )
 
     def _poll(self) -> SqlView | NotYet:

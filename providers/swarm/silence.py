@@ -43,5 +43,5 @@ def await_answer(who: str, undone: str, attempt: Callable[[], str | None]) -> No
         raise SwarmError(message)
 
     Patience(SILENCE_SECONDS).until(
-        poll, who=who, gives_up=fail, told=lambda reason: f"leaving, waits for an answer: {reason}"
+        poll, who=who, gives_up=fail, describe=lambda reason: f"leaving, waits for an answer: {reason}"
     )

@@ -90,10 +90,12 @@ def test_a_new_reason_is_progress_only_with_by_reason(
     assert ends < clock.now < ends + 3 * LONGEST_PAUSE_SECONDS
 
 
-def test_progress_lines_show_the_reason(clock: FakeClock, capsys: pytest.CaptureFixture[str]) -> None:
-    Patience(15.0).until(
-        lambda: NotYet("no leader"), who="etcd-2", gives_up=str, told=lambda reason: f"waits: {reason}"
-    )
+@pytest.mark.parametrize("keyword", ["describe", "told"])
+def test_progress_lines_show_the_reason(
+    clock: FakeClock, capsys: pytest.CaptureFixture[str], keyword: str
+) -> None:
+    options = {keyword: lambda reason: f"waits: {reason}"}
+    Patience(15.0).until(lambda: NotYet("no leader"), who="etcd-2", gives_up=str, **options)
     assert capsys.readouterr().err.startswith("etcd-2: waits: no leader (1")
 
 
@@ -109,7 +111,7 @@ def test_reasons_that_come_again_are_no_progress(clock: FakeClock) -> None:
     reasons = itertools.cycle(("no answer", "not yet whole"))
     patience = Patience(60.0)
     given_up = patience.until(
-        lambda: NotYet(next(reasons)), who="it", told=str, gives_up=str, passing=(), by_reason=True
+        lambda: NotYet(next(reasons)), who="it", describe=str, gives_up=str, passing=(), by_reason=True
     )
     assert given_up in ("no answer", "not yet whole")
     assert clock.now < 120
@@ -123,7 +125,7 @@ def test_a_report_that_fails_ends_no_wait(clock: FakeClock) -> None:
     ended = patience.until(
         lambda: NotYet("not yet") if clock.now < 50 else "there",
         who="it",
-        told=describe,
+        describe=describe,
         gives_up=str,
         passing=(TimeoutError,),
     )
