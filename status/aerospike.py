@@ -28,15 +28,15 @@ class AerospikeNow:
     """The namespaces in which it refuses writes."""
 
     def is_in_cluster_of(self, nodes: int) -> bool:
-        """Whether it has joined a cluster of at least that many nodes."""
+        """Return whether it has joined a cluster of at least that many nodes."""
         return self.state == "joined" and int(self.size) >= nodes
 
 
 def aerospike_nodes(outputs: Outputs) -> dict[str, tuple[str, int]]:
     """Server to the name and port of its node; none while Aerospike is off."""
     section = outputs.get("aerospike", {})
-    ports = {one["node"]: int(one["port"]) for one in section.get("endpoints", ())}
-    return {one["server"]: (one["node"], ports[one["node"]]) for one in section.get("nodes", ())}
+    ports = {endpoint["node"]: int(endpoint["port"]) for endpoint in section.get("endpoints", ())}
+    return {node["server"]: (node["node"], ports[node["node"]]) for node in section.get("nodes", ())}
 
 
 def ask_aerospike(session: Session, hostname: str, node: tuple[str, int]) -> AerospikeNow:
@@ -61,7 +61,7 @@ def ask_aerospike(session: Session, hostname: str, node: tuple[str, int]) -> Aer
 
 
 def aerospike_table(outputs: Outputs, nodes: Sequence[AerospikeNow]) -> Table:
-    """One line for each node."""
+    """Return one line for each node."""
     table = Table(
         "AEROSPIKE",
         "SERVER",
@@ -75,7 +75,8 @@ def aerospike_table(outputs: Outputs, nodes: Sequence[AerospikeNow]) -> Table:
         optional=("SERVER", "ENDPOINT", "SIZE", "MIGRATIONS", "CLUSTER KEY", "ID", "VERSION"),
     )
     endpoints = {
-        one["node"]: f"{one['host']}:{int(one['port'])}" for one in outputs["aerospike"].get("endpoints", ())
+        endpoint["node"]: f"{endpoint['host']}:{int(endpoint['port'])}"
+        for endpoint in outputs["aerospike"].get("endpoints", ())
     }
     for now in nodes:
         state = f"refuses writes to {', '.join(now.full)}" if now.full else now.state
@@ -85,8 +86,8 @@ def aerospike_table(outputs: Outputs, nodes: Sequence[AerospikeNow]) -> Table:
 
 
 def _brief(outputs: Outputs, nodes: Sequence[AerospikeNow]) -> str:
-    joined = sum(one.is_in_cluster_of(len(nodes)) for one in nodes)
-    full = [f"{one.node} refuses writes to {', '.join(one.full)}" for one in nodes if one.full]
+    joined = sum(node.is_in_cluster_of(len(nodes)) for node in nodes)
+    full = [f"{node.node} refuses writes to {', '.join(node.full)}" for node in nodes if node.full]
     return "; ".join([f"{joined} of {len(aerospike_nodes(outputs))} nodes in one cluster", *full])
 
 
@@ -99,5 +100,5 @@ VIEW = View(
     ask=lambda session, server, node, _: ask_aerospike(session, server, node),
     silent=lambda server, node: AerospikeNow(server=server, node=node[0]),
     table=aerospike_table,
-    fails=lambda nodes: not all(one.is_in_cluster_of(len(nodes)) and not one.full for one in nodes),
+    fails=lambda nodes: not all(node.is_in_cluster_of(len(nodes)) and not node.full for node in nodes),
 )

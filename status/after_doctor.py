@@ -20,7 +20,7 @@ def conclude(stack: DeployedStack, findings: Sequence[Finding]) -> None:
 
 
 def _blocks(stack: DeployedStack, findings: Sequence[Finding]) -> list[Block]:
-    problems = [one for one in findings if not one.is_warning]
+    problems = [finding for finding in findings if not finding.is_warning]
     warnings = len(findings) - len(problems)
     try:
         report = collect(stack)
@@ -29,14 +29,17 @@ def _blocks(stack: DeployedStack, findings: Sequence[Finding]) -> list[Block]:
         return verdict(stack.name, heading, _counted(problems), warnings, otherwise="up")
     found = assess(report)
     # What follows `doctor` is the repair, and then a look at its result.
-    causes = [replace(one, command="status") if one.command == "doctor" else one for one in found.problems]
-    unexplained = [one for one in problems if one.server not in found.servers]
+    causes = [
+        replace(problem, command="status") if problem.command == "doctor" else problem
+        for problem in found.problems
+    ]
+    unexplained = [problem for problem in problems if problem.server not in found.servers]
     return verdict(stack.name, state(report), [*causes, *_counted(unexplained)], warnings)
 
 
 def _counted(problems: Sequence[Finding]) -> list[Problem]:
     """They are listed above, with their fixes."""
-    checks = ", ".join(dict.fromkeys(one.check for one in problems))
-    servers = ", ".join(dict.fromkeys(one.server for one in problems))
+    checks = ", ".join(dict.fromkeys(problem.check for problem in problems))
+    servers = ", ".join(dict.fromkeys(problem.server for problem in problems))
     cause = f"Checks fail on {servers}: {checks}. Apply the fixes above."
     return [Problem(cause, command="doctor")] if problems else []

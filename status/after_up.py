@@ -25,9 +25,9 @@ _ASK = "/opt/galera-swarm-backup/do ask foreign"
 
 
 def missing(report: Report) -> list[str]:
-    """What keeps the stack from being as declared, and does not pass by itself as a late backup does."""
+    """Return what keeps the stack from being as declared, and does not pass by itself like a late backup."""
     found = []
-    if any(one.differences for one in report.now.findings.values()):
+    if any(findings.differences for findings in report.now.findings.values()):
         found.append(f"the members differ; run `galera-swarm check-consistency --stack {report.stack}`")
     if reason := _foreign_repository(report):
         found.append(f"no backups are taken: {reason}")

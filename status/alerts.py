@@ -68,22 +68,22 @@ def ask_alerts(session: Session, hostname: str) -> AlertsNow:
 def read_alerts(text: str) -> tuple[Alert, ...]:
     """Parse promtool's output; the longest-firing alert comes first."""
     found = []
-    for one in json.loads(text):
-        labels = one["metric"]
+    for sample in json.loads(text):
+        labels = sample["metric"]
         of = (
             labels.get(key) for key in ("instance", "object", "certificate", "what", "integration", "server")
         )
-        lasts = timedelta(seconds=int(float(one["value"][1])))
+        lasts = timedelta(seconds=int(float(sample["value"][1])))
         found.append(Alert(name=labels["alertname"], of=next(filter(None, of), "-"), lasts=lasts))
-    return tuple(sorted(found, key=lambda one: (-one.lasts, one.name, one.of)))
+    return tuple(sorted(found, key=lambda alert: (-alert.lasts, alert.name, alert.of)))
 
 
 def alert_table(_outputs: Outputs, rows: Sequence[AlertsNow]) -> Table:
-    """One line for each alert, or one that says that there is none."""
+    """Return one line for each alert, or one that says that there is none."""
     table = Table("ALERT", "OF", "FOR", wrapped="OF")
     for row in rows:
-        for one in row.alerts:
-            table.add_row(Text(one.name, style="red"), one.of, str(one.lasts))
+        for alert in row.alerts:
+            table.add_row(Text(alert.name, style="red"), alert.of, str(alert.lasts))
         if row.fault:
             table.add_row(Text("unknown", style="red"), f"Prometheus on {row.server}: {row.fault}", "-")
         elif not row.alerts:
@@ -94,7 +94,7 @@ def alert_table(_outputs: Outputs, rows: Sequence[AlertsNow]) -> Table:
 def _brief(_outputs: Outputs, rows: Sequence[AlertsNow]) -> str:
     if fault := next((row.fault for row in rows if row.fault), ""):
         return f"unknown; Prometheus: {fault}"
-    names = dict.fromkeys(one.name for row in rows for one in row.alerts)
+    names = dict.fromkeys(alert.name for row in rows for alert in row.alerts)
     return f"firing: {', '.join(names)}" if names else "none is firing"
 
 
@@ -103,19 +103,21 @@ VIEW = View(
     title="alerts",
     brief=_brief,
     service=lambda _: "monitoring",
-    warnings=lambda rows: [f"{one.name} is firing for {one.of}" for row in rows for one in row.alerts],
-    places=lambda outputs: {one["server"]: one for one in (outputs.get("monitoring"),) if one},
+    warnings=lambda rows: [f"{alert.name} is firing for {alert.of}" for row in rows for alert in row.alerts],
+    places=lambda outputs: {
+        section["server"]: section for section in (outputs.get("monitoring"),) if section
+    },
     ask=lambda session, server, _place, _outputs: ask_alerts(session, server),
     silent=lambda server, _: AlertsNow(server=server, fault="unreachable"),
     table=alert_table,
     as_json=lambda rows: {
         "error": next((row.fault for row in rows if row.fault), None),
         "firing": [
-            {"name": one.name, "subject": one.of, "seconds": int(one.lasts.total_seconds())}
+            {"name": alert.name, "subject": alert.of, "seconds": int(alert.lasts.total_seconds())}
             for row in rows
-            for one in row.alerts
+            for alert in row.alerts
         ],
     },
     # No alert can report these two failures, so `status` has to.
-    fails=lambda rows: any(row.fault or any(one.name == UNSENT for one in row.alerts) for row in rows),
+    fails=lambda rows: any(row.fault or any(alert.name == UNSENT for alert in row.alerts) for row in rows),
 )

@@ -47,14 +47,16 @@ class BalancerNow:
 def balancer_services(outputs: Outputs) -> dict[str, str]:
     """Server to the service of its load balancer; none while it is off."""
     endpoints = outputs.get("loadBalancer", {}).get("writer", ())
-    numbers = {one["hostname"]: one.get("number") for one in outputs.get("access", {}).get("hosts", ())}
+    numbers = {host["hostname"]: host.get("number") for host in outputs.get("access", {}).get("hosts", ())}
     servers = enumerate((endpoint["server"] for endpoint in endpoints), 1)
     return {server: f"load-balancer-{int(numbers.get(server) or at)}" for at, server in servers}
 
 
 def ask_balancer(session: Session, hostname: str, service: str, outputs: Outputs) -> BalancerNow:
     """Query one load balancer inside its container."""
-    members = " ".join(shlex.quote(one["member"]) for one in outputs.get("database", {}).get("endpoints", ()))
+    members = " ".join(
+        shlex.quote(endpoint["member"]) for endpoint in outputs.get("database", {}).get("endpoints", ())
+    )
     answer = session.run(
         _ASK.format(container=require_container(service), members=members),
         timeout_seconds=2 * PATIENCE_SECONDS,
@@ -75,15 +77,15 @@ def _ask_server(session: Session, hostname: str, service: str, outputs: Outputs)
 
 
 def virtual_ip_faults(balancers: Sequence[BalancerNow]) -> list[str]:
-    """Empty if exactly one server holds the virtual IP, or the stack has none."""
-    holders = [one.server for one in balancers if one.virtual_ip]
-    if len(holders) == 1 or all(one.virtual_ip is None for one in balancers):
+    """Return nothing if exactly one server holds the virtual IP, or the stack has none."""
+    holders = [balancer.server for balancer in balancers if balancer.virtual_ip]
+    if len(holders) == 1 or all(balancer.virtual_ip is None for balancer in balancers):
         return []
     return [f"the virtual IP is on {' and '.join(holders) or 'no server'}; run `galera-swarm doctor`"]
 
 
 def read_statistics(hostname: str, text: str) -> BalancerNow:
-    """HAProxy's `show stat`, and the members' addresses after a line of dashes."""
+    """Parse HAProxy's `show stat`, and the members' addresses after a line of dashes."""
     table, _, addresses = text.partition("---\n")
     names = {address: name for name, address in (line.split() for line in addresses.splitlines() if line)}
     rows = list(csv.DictReader(table.removeprefix("# ").splitlines()))
@@ -113,7 +115,7 @@ def _name(row: Mapping[str, str], names: Mapping[str, str]) -> str:
 
 
 def balancer_table(outputs: Outputs, balancers: Sequence[BalancerNow]) -> Table:
-    """One line for each server: where its ports lead."""
+    """Return one line for each server: where its ports lead."""
     table = Table(
         "LOAD BALANCER",
         "STATE",
@@ -127,14 +129,16 @@ def balancer_table(outputs: Outputs, balancers: Sequence[BalancerNow]) -> Table:
     )
     section = outputs["loadBalancer"]
     ports = {
-        proxy: {one["server"]: f"{one['host']}:{int(one['port'])}" for one in section[proxy]}
+        proxy: {
+            endpoint["server"]: f"{endpoint['host']}:{int(endpoint['port'])}" for endpoint in section[proxy]
+        }
         for proxy in ("writer", "reader", "stats")
     }
     for now in balancers:
         where = [ports[proxy].get(now.server, "-") for proxy in ("writer", "reader", "stats")]
         table.add_row(now.server, now.state, now.writer, now.readers, now.connections, *where)
     if address := section.get("virtualIp"):
-        holder = next((one.server for one in balancers if one.virtual_ip), "-")
+        holder = next((balancer.server for balancer in balancers if balancer.virtual_ip), "-")
         table.caption = "".join(virtual_ip_faults(balancers)) or f"virtual IP {address} is on {holder}"
     return table
 
@@ -144,15 +148,19 @@ def _listed(members: str) -> list[str]:
 
 
 def _brief(outputs: Outputs, balancers: Sequence[BalancerNow]) -> str:
-    up = [one for one in balancers if one.state == "up"]
+    up = [balancer for balancer in balancers if balancer.state == "up"]
     writers = " and ".join(dict.fromkeys(one.writer for one in up)) or "none"
     line = f"{len(up)} of {len(balancer_services(outputs))} up, writes go to {writers}"
     return "; ".join([line, *virtual_ip_faults(balancers)])
 
 
 def _warnings(balancers: Sequence[BalancerNow]) -> list[str]:
-    down = [f"the one on {one.server} is not up: {one.state}" for one in balancers if one.state != "up"]
-    writers = {one.writer for one in balancers if one.state == "up"}
+    down = [
+        f"the one on {balancer.server} is not up: {balancer.state}"
+        for balancer in balancers
+        if balancer.state != "up"
+    ]
+    writers = {balancer.writer for balancer in balancers if balancer.state == "up"}
     return down + ["they do not all send writes to one member"] * (len(writers) > 1 or "none" in writers)
 
 

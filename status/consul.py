@@ -22,7 +22,7 @@ class AgentNow:
 
 
 def ask_agent(session: Session, hostname: str, port: int) -> AgentNow:
-    """The agent of one server."""
+    """Return the agent of one server."""
     api = Api(session, port)
     try:
         return AgentNow(server=hostname, answers=True, leader=api.leader(), voters=len(api.peers()))
@@ -33,21 +33,21 @@ def ask_agent(session: Session, hostname: str, port: int) -> AgentNow:
 def http_ports(outputs: Outputs) -> dict[str, int]:
     """Server to the port at which its agent's API answers there; none while Consul is off."""
     consul = outputs.get("consul") or {}
-    return {one["server"]: int(consul["httpPort"]) for one in consul.get("endpoints", ())}
+    return {endpoint["server"]: int(consul["httpPort"]) for endpoint in consul.get("endpoints", ())}
 
 
 def consul_tls_endpoints(outputs: Outputs) -> Iterator[tuple[str, TlsEndpoint]]:
-    """The API of each agent."""
-    for one in outputs.get("consul", {}).get("endpoints", ()):
-        yield one["server"], ("consul", one["host"], int(one["port"]))
+    """Yield the API of each agent."""
+    for endpoint in outputs.get("consul", {}).get("endpoints", ()):
+        yield endpoint["server"], ("consul", endpoint["host"], int(endpoint["port"]))
 
 
 def consul_table(consul: Consul, agents: Sequence[AgentNow]) -> Table:
-    """One line for each agent."""
+    """Return one line for each agent."""
     table = Table(
         "CONSUL", "ROLE", "AGENT", "LEADER", "VOTERS", "API", optional=("LEADER", "VOTERS", "ROLE", "API")
     )
-    names = {one["host"]: one["server"] for one in consul["endpoints"]}
+    names = {endpoint["host"]: endpoint["server"] for endpoint in consul["endpoints"]}
     now = {agent.server: agent for agent in agents}
     for endpoint in consul["endpoints"]:
         agent = now.get(endpoint["server"])
@@ -69,7 +69,7 @@ def _leader(agent: AgentNow, names: Mapping[str, str]) -> str:
 
 
 def _brief(outputs: Outputs, agents: Sequence[AgentNow]) -> str:
-    return f"{sum(bool(one.leader) for one in agents)} of {len(http_ports(outputs))} agents know a leader"
+    return f"{sum(bool(agent.leader) for agent in agents)} of {len(http_ports(outputs))} agents know a leader"
 
 
 VIEW = View(
@@ -80,6 +80,6 @@ VIEW = View(
     ask=lambda session, server, port, _: ask_agent(session, server, port),
     silent=lambda server, _: AgentNow(server=server, answers=False),
     table=lambda outputs, agents: consul_table(outputs["consul"], agents),
-    fails=lambda agents: not all(one.leader for one in agents),
+    fails=lambda agents: not all(agent.leader for agent in agents),
     tls_endpoints=consul_tls_endpoints,
 )

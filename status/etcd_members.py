@@ -27,7 +27,7 @@ class EtcdNow:
 
 def etcd_services(outputs: Outputs) -> dict[str, str]:
     """Server to the service of its member; none while etcd is off."""
-    return {one["server"]: one["name"] for one in outputs.get("etcd", {}).get("members", ())}
+    return {member["server"]: member["name"] for member in outputs.get("etcd", {}).get("members", ())}
 
 
 def ask_etcd(session: Session, hostname: str, service: str) -> EtcdNow:
@@ -51,7 +51,7 @@ def ask_etcd(session: Session, hostname: str, service: str) -> EtcdNow:
 
 
 def etcd_tls_endpoints(outputs: Outputs) -> Iterator[tuple[str, TlsEndpoint]]:
-    """The peer endpoints: a member without a majority serves no client, but still answers its peers."""
+    """Yield the peer endpoints: a member without a majority serves no client, but still answers its peers."""
     etcd = outputs.get("etcd", {})
     for member, endpoint in zip(etcd.get("members", ()), etcd.get("endpoints", ()), strict=False):
         url = urlsplit(str(member.get("peerUrl") or endpoint))
@@ -59,28 +59,28 @@ def etcd_tls_endpoints(outputs: Outputs) -> Iterator[tuple[str, TlsEndpoint]]:
 
 
 def etcd_table(outputs: Outputs, members: Sequence[EtcdNow]) -> Table:
-    """One line for each member."""
+    """Return one line for each member."""
     titles = ("ETCD", "SERVER", "STATE", "HEALTH", "VERSION", "DATA", "ALARMS", "ENDPOINT")
     table = Table(*titles, wrapped="STATE", optional=("SERVER", "ENDPOINT", "DATA", "VERSION"))
     etcd = outputs.get("etcd", {})
-    names = [one["name"] for one in etcd.get("members", ())]
+    names = [member["name"] for member in etcd.get("members", ())]
     endpoints = dict(zip(names, etcd.get("endpoints", ()), strict=False))
-    for one in members:
+    for member in members:
         table.add_row(
-            one.member,
-            one.server,
-            one.state,
-            one.health,
-            one.version,
-            one.size,
-            one.alarms,
-            endpoints.get(one.member, "-"),
+            member.member,
+            member.server,
+            member.state,
+            member.health,
+            member.version,
+            member.size,
+            member.alarms,
+            endpoints.get(member.member, "-"),
         )
     return table
 
 
 def _brief(outputs: Outputs, members: Sequence[EtcdNow]) -> str:
-    unwell = [one for one in members if one.health != "healthy"]
+    unwell = [member for member in members if member.health != "healthy"]
     states = [f"{one.member}: {one.state if one.alarms == '-' else one.alarms}" for one in unwell]
     return "; ".join(
         [f"{len(members) - len(unwell)} of {len(etcd_services(outputs))} members healthy", *states]
@@ -95,6 +95,6 @@ VIEW = View(
     ask=lambda session, server, service, _: ask_etcd(session, server, service),
     silent=lambda server, service: EtcdNow(member=service, server=server, state="unreachable"),
     table=etcd_table,
-    fails=lambda members: any(one.health != "healthy" for one in members),
+    fails=lambda members: any(member.health != "healthy" for member in members),
     tls_endpoints=etcd_tls_endpoints,
 )

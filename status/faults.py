@@ -23,16 +23,19 @@ _UP = "Run `galera-swarm up`."
 
 
 def stack_faults(now: StackNow) -> dict[str, list[str]]:
-    """Sentences by their name in `problems`."""
+    """Return the sentences by their name in `problems`."""
     checked = (_addresses(now), service_faults(now), _accounts(now), _servers(now), skew(now.clocks))
     found = zip(HEADLINES, checked, strict=True)
     return {name: texts for name, lines in found if (texts := [*map(printable, lines)])}
 
 
 def _addresses(now: StackNow) -> Iterator[str]:
-    failed = [one for one in now.probes if one.problem]
-    for one in failed:
-        yield f"{one.address} ({one.role}, {one.server or 'virtual IP'}) from {one.source}: {one.problem}."
+    failed = [probe for probe in now.probes if probe.problem]
+    for probe in failed:
+        yield (
+            f"{probe.address} ({probe.role}, {probe.server or 'virtual IP'}) "
+            f"from {probe.source}: {probe.problem}."
+        )
     if failed:
         yield "Run `galera-swarm doctor`, and see docs/runbooks/services.md#an-address-does-not-serve"
 
@@ -44,7 +47,7 @@ def service_faults(now: StackNow) -> Iterator[str]:
     if now.declared.services and not now.services:
         yield "No swarm manager lists any service."
         return
-    listed = {one.get("Name"): one.get("Replicas", "") for one in now.services}
+    listed = {service.get("Name"): service.get("Replicas", "") for service in now.services}
     for name, declared in now.declared.services.items():
         if name not in listed:
             yield f"The service {name} is missing. {_UP}"
@@ -57,7 +60,7 @@ def service_faults(now: StackNow) -> Iterator[str]:
 
 
 def _cause(service: str, now: StackNow) -> str:
-    """Docker's error for a service that lacks containers, and the next step."""
+    """Return Docker's error for a service that lacks containers, and the next step."""
     advice = f"See `galera-swarm logs {service}`."
     if not now.diagnosis or service not in now.diagnosis.swarm.services:
         return advice
@@ -66,7 +69,7 @@ def _cause(service: str, now: StackNow) -> str:
         advice = f"It differs from its definition ({', '.join(parts)}). {_UP}"
     elif broken := {fault.server: None for fault in now.diagnosis.findings() if fault.stops_containers}:
         advice = f"Repair {', '.join(broken)} first."
-    errors = dict.fromkeys(one.error or one.state for one in swarm.tasks if one.service == service)
+    errors = dict.fromkeys(task.error or task.state for task in swarm.tasks if task.service == service)
     return f"Docker reports: {'; '.join(errors)}. {advice}" if errors else advice
 
 

@@ -50,12 +50,12 @@ class Report:
 
     @property
     def problems(self) -> list[str]:
-        """What makes the stack unhealthy: the constants above, and the names of the views that fail."""
+        """Return what makes the stack unhealthy: the constants above, and the names of failing views."""
         shown = zip(VIEWS, self.now.shown, strict=False)
         failing = [view.name for view, rows in shown if rows and view.fails(rows)]
         failing += [*stack_faults(self.now), *[CHECKS] * bool(checks.lapse(self.now.checked))]
         issued = certificates(self.outputs, self.now.certificates)
-        if any(one.state(datetime.now(UTC)) == "expired" for one in issued):
+        if any(certificate.state(datetime.now(UTC)) == "expired" for certificate in issued):
             failing.append(CERTIFICATES)
         if checks.shortage(self.now.checked):
             failing.insert(0, LIMITS)
@@ -90,7 +90,7 @@ def collect(stack: DeployedStack) -> Report:
 
 
 def _config(stack: DeployedStack) -> dict[str, Any] | str:
-    """The configuration, or why it cannot be read; the status is still useful without it."""
+    """Return the configuration, or why it cannot be read; the status is still useful without it."""
     try:
         sections = stack.config()
     except ToolError as exc:

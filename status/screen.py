@@ -17,7 +17,7 @@ from tools.terminal.layout import Part, Table
 
 
 def screen(report: Report) -> Iterator[Part]:
-    """The parts from top to bottom. Problems come last, where they stay visible."""
+    """Yield the parts from top to bottom. Problems come last, where they stay visible."""
     stack, outputs, now = report.stack, report.outputs, report.now
     database = outputs.get("database", {})
     yield Text(f"stack {stack}: {_verdict(database, now, report.problems)}", style="bold")
@@ -108,7 +108,7 @@ def member_table(database: Database, members: Sequence[MemberNow]) -> Table:
     """One line for each member."""
     optional = ("SERVER", "ENDPOINT", "CLUSTER", "COMMITTED", "SIZE")
     table = Table("MEMBER", "SERVER", "STATE", "CLUSTER", "SIZE", "COMMITTED", "ENDPOINT", optional=optional)
-    endpoints = {one["member"]: one for one in database.get("endpoints", ())}
+    endpoints = {endpoint["member"]: endpoint for endpoint in database.get("endpoints", ())}
     for member in members:
         endpoint = endpoints.get(member.member)
         table.add_row(
@@ -133,7 +133,7 @@ def _database(database: Database, now: StackNow) -> str:
 
 
 def _other_services(database: Database, now: StackNow) -> Table | None:
-    members = {one["member"] for one in database.get("endpoints", ())}
+    members = {endpoint["member"] for endpoint in database.get("endpoints", ())}
     rest = [service for service in now.services if service.get("Name") not in members]
     if not rest:
         return None

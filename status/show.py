@@ -41,7 +41,7 @@ def show(
 
 
 def settled(stack: DeployedStack) -> Report:
-    """The report once no member is in a passing state, or after a time limit. Raises ToolError."""
+    """Return the report once no member is in a passing state, or after a time limit. Raises ToolError."""
     report = collect(stack)
     # `up` ends with this check, just as the first backup desyncs its member or a slow one rejoins.
     deadline = time.monotonic() + _SILENT_SECONDS
@@ -55,7 +55,10 @@ def settled(stack: DeployedStack) -> Report:
 
 
 def rendered(report: Report, device: Device, *, rows: int = 0, everything: bool = False) -> str:
-    """The screen as text. A pipe gets every row. A terminal gets what fits into `rows`, and a verdict."""
+    """Return the screen as text.
+
+    A pipe gets every row. A terminal gets what fits into `rows`, and a verdict.
+    """
     if not device.is_terminal:
         return "".join(f"{line}\n" for line in lay_out(screen(report), device))
     found = assess(report)

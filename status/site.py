@@ -30,17 +30,20 @@ def ask_site(session: Session, hostname: str, port: int) -> SiteNow:
 
 
 def site_table(outputs: Outputs, sites: Sequence[SiteNow]) -> Table:
-    """One line for each server."""
+    """Return one line for each server."""
     table = Table("WORDPRESS", "STATE", "ADDRESS", wrapped="STATE")
     site = outputs["wordpress"]
-    where = {one["server"]: f"http://{one['host']}:{int(one['port'])}" for one in site["endpoints"]}
+    where = {
+        endpoint["server"]: f"http://{endpoint['host']}:{int(endpoint['port'])}"
+        for endpoint in site["endpoints"]
+    }
     for now in sites:
         table.add_row(now.server, now.fault or "ok", site.get("url") or where.get(now.server, "-"))
     return table
 
 
 def _brief(outputs: Outputs, sites: Sequence[SiteNow]) -> str:
-    faults = [f"{one.server}: {one.fault}" for one in sites if one.fault]
+    faults = [f"{site.server}: {site.fault}" for site in sites if site.fault]
     return "; ".join(
         [f"answers on {len(sites) - len(faults)} of {len(site_ports(outputs))} servers", *faults]
     )
@@ -56,5 +59,5 @@ VIEW = View(
     ask=lambda session, server, port, _: ask_site(session, server, port),
     silent=lambda server, _: SiteNow(server=server, fault="unreachable"),
     table=site_table,
-    fails=lambda sites: any(one.fault for one in sites),
+    fails=lambda sites: any(site.fault for site in sites),
 )

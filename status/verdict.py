@@ -25,7 +25,7 @@ def state(report: Report) -> list[Part]:
 def writes(now: StackNow) -> Text:
     """Whether the database accepts writes. It says so only on the evidence of a member."""
     if not now.serving:
-        unknown = sum(one.state in ("unreachable", "no answer") for one in now.members)
+        unknown = sum(member.state in ("unreachable", "no answer") for member in now.members)
         if unknown == len(now.members):
             return Text("It is unknown whether the database accepts writes: no member answers.", "red")
         return Text(
@@ -39,7 +39,7 @@ def writes(now: StackNow) -> Text:
         )
     if len(clusters := by_cluster(now.serving)) > 1:
         return Text(f"The database accepts writes in {len(clusters)} SEPARATE clusters.", "red")
-    tried = [one for one in now.probes if one.role != "reader" and one.source not in now.silent]
+    tried = [probe for probe in now.probes if probe.role != "reader" and probe.source not in now.silent]
     if tried and all(one.problem for one in tried):
         return Text("The members accept writes, but NO address that was tried leads to them.", "red")
     if now.checked and now.checked.blind:
@@ -74,6 +74,6 @@ def _listed(problems: Sequence[Problem], shown: int, detailed: int, *, evidence:
         parts += (f"  {line}" for line in lines)
     if shown < len(problems):
         parts.append(f"{len(problems) - shown} more: galera-swarm {EVERYTHING}")
-    elif any(one.details for one in problems[detailed:]):
+    elif any(problem.details for problem in problems[detailed:]):
         parts.append(f"For details: galera-swarm {EVERYTHING}")
     return parts
