@@ -61,8 +61,8 @@ def _output(options: Namespace) -> None:
     elif options.name or options.json:
         print(json.dumps(value, indent=2))
     else:
-        for name, one in sorted(outputs.items()):
-            text = one if isinstance(one, str) and "\n" not in one else json.dumps(one)
+        for name, section in sorted(outputs.items()):
+            text = section if isinstance(section, str) and "\n" not in section else json.dumps(section)
             is_long = len(text) > 200 and not options.show_secrets and device_of().is_terminal
             print(f"{name}: {f'(long; to print it: galera-swarm output {name})' if is_long else text}")
 

@@ -93,10 +93,16 @@ def _lock(command: Command, options: Namespace) -> AbstractContextManager[object
 
 
 def _completions(before: Sequence[str]) -> list[str]:
-    """What may follow these words, each with its description after a tab."""
+    """Return what may follow these words, each with its description after a tab."""
     if not before:
-        return [f"{one.name}\t{one.summary}" for one in COMMANDS.values()]
+        return [f"{command.name}\t{command.summary}" for command in COMMANDS.values()]
     options = COMMANDS[before[0]].options if before[0] in COMMANDS else ()
-    flags = [f"{one.names[-1]}\t{one.settings['help']}" for one in options if one.names[-1].startswith("--")]
-    choices = [choice for one in options for choice in one.settings.get("choices", ()) if len(before) == 1]
+    flags = [
+        f"{option.names[-1]}\t{option.settings['help']}"
+        for option in options
+        if option.names[-1].startswith("--")
+    ]
+    choices = [
+        choice for option in options for choice in option.settings.get("choices", ()) if len(before) == 1
+    ]
     return [*choices, *flags, "--stack\tthe stack"] if before[0] in COMMANDS else []

@@ -83,12 +83,12 @@ targets, and those of a calling make, pass unless they look like such a variable
 """
 
 
-def _name(one: Option) -> str:
-    return one.names[-1] if one.names[0][0] == "-" else str(one.settings.get("metavar", "ACTION"))
+def _name(option: Option) -> str:
+    return option.names[-1] if option.names[0][0] == "-" else str(option.settings.get("metavar", "ACTION"))
 
 
 def markdown() -> str:
-    """The whole page."""
+    """Return the whole page."""
     parts = [_HEAD]
     for title, group in GROUPS.items():
         parts.append(f"## {title}\n")
@@ -102,8 +102,8 @@ def markdown() -> str:
             usage = " ".join(parser_of(command).format_usage().split()[1:])
             if command.options:
                 parts.append(f"```text\n{usage.replace(' [-h]', '').replace(' [-s NAME]', '')}\n```\n")
-            if own := [one for one in command.options if one not in (YES, VERBOSE, JSON)]:
-                parts.append("".join(f"- `{_name(one)}`: {one.settings['help']}\n" for one in own))
+            if own := [option for option in command.options if option not in (YES, VERBOSE, JSON)]:
+                parts.append("".join(f"- `{_name(option)}`: {option.settings['help']}\n" for option in own))
     return "\n".join(parts)
 
 
