@@ -25,7 +25,7 @@ def live_line(text: str) -> str:
 
 
 def duration(seconds: float) -> str:
-    """Seconds as people read them: `0.4 s`, `12 s`, `3 min 05 s`."""
+    """Format seconds as people read them: `0.4 s`, `12 s`, `3 min 05 s`."""
     if seconds < 10:
         return f"{seconds:.1f} s"
     if seconds < 100:
@@ -35,7 +35,7 @@ def duration(seconds: float) -> str:
 
 
 def expectation(elapsed: float, usual_seconds: float | None) -> str:
-    """The time so far and, where a usual time is known, about how much is left."""
+    """Return the time so far and, where a usual time is known, about how much is left."""
     if not usual_seconds:
         return duration(elapsed)
     left = usual_seconds - elapsed

@@ -34,11 +34,11 @@ class BackgroundBuild:
 
     @property
     def is_busy(self) -> bool:
-        """Whether a background build was started."""
+        """Return whether a background build was started."""
         return self._process is not None
 
     def others(self) -> list[Step]:
-        """The steps that need no compiler."""
+        """Return the steps that need no compiler."""
         return [step for step in self._steps if step.name not in _COMPILED]
 
     def __enter__(self) -> "BackgroundBuild":
