@@ -63,28 +63,33 @@ def _diagnose_existing(deployed: DeployedStack, sessions: Mapping[str, Session])
 
 
 def screen(names: list[str], found: Survey) -> list[str]:
-    """Each server with its findings, and a summary."""
+    """Return each server with its findings, and a summary."""
     if not names:
         return [
             "The configuration is valid. There are no servers to check before the first `galera-swarm up`."
         ]
     lines = []
     for name in names:
-        own = sorted((one for one in found.findings if one.server == name), key=lambda one: one.is_warning)
+        own = sorted(
+            (finding for finding in found.findings if finding.server == name),
+            key=lambda finding: finding.is_warning,
+        )
         lines.append(f"{name}:" if own else f"{name}: ok")
-        for one in own:
-            lines.append(f"  {'warning' if one.is_warning else 'PROBLEM'}  {one.check}: {one.problem}")
-            lines.append(f"           fix: {one.fix}")
+        for finding in own:
+            lines.append(
+                f"  {'warning' if finding.is_warning else 'PROBLEM'}  {finding.check}: {finding.problem}"
+            )
+            lines.append(f"           fix: {finding.fix}")
     counts = (_counted(len(found.problems), "problem"), _counted(len(found.warnings), "warning"))
     return [*lines, "", f"{_counted(len(names), 'server')} checked: {', '.join(counts)}"]
 
 
 def document(names: list[str], found: Survey) -> dict[str, object]:
-    """The findings as JSON."""
+    """Return the findings as JSON."""
     findings = [
-        {key: value for key, value in asdict(one).items() if key != "is_warning"}
-        | {"severity": "warning" if one.is_warning else "problem"}
-        for one in found.findings
+        {key: value for key, value in asdict(finding).items() if key != "is_warning"}
+        | {"severity": "warning" if finding.is_warning else "problem"}
+        for finding in found.findings
     ]
     return {"format": 1, "healthy": not found.problems, "servers": names, "findings": findings}
 

@@ -69,7 +69,7 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
             try:
                 changes = stack.change("up", verbose=verbose, events=RunEvents(on_change=begin))
             except ToolError:
-                for repair in (one for one in plan.repairs if not one.refresh and not one.user):
+                for repair in (repair for repair in plan.repairs if not repair.refresh and not repair.user):
                     say(f"note: this repair ran before the deployment stopped: {printable(repair.fault)}")
                 raise
         if stack.local:
@@ -94,8 +94,9 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
 
 @contextmanager
 def incomplete_last(deploy: Deploy) -> Iterator[Deploy]:
-    """For a rotation, which an unrelated fault must not stop halfway: only the block's end raises the
-    IncompleteError, if the last run had one."""
+    """Defer the IncompleteError of the last run, if any, to the block's end, since an unrelated fault must
+    not stop a rotation halfway.
+    """
     last: list[IncompleteError] = []
 
     def run(name: str) -> Mapping[str, int]:
@@ -144,7 +145,7 @@ def _repair(stack: EngineStack, plan: Plan, begin: Callable[[], None], *, verbos
             say(f"warning: a repair failed ({repair.fault}): {exc!r}")
     if targets := [f"--target={urn}" for repair in plan.repairs for urn in repair.refresh]:
         swarm_runs.refresh(stack, *targets, verbose=verbose)
-    stack.environment[INCOMPLETE_USERS] = "\n".join(one.user for one in plan.repairs if one.user)
+    stack.environment[INCOMPLETE_USERS] = "\n".join(repair.user for repair in plan.repairs if repair.user)
 
 
 def _left_of(stack: EngineStack, plan: Plan) -> list[str]:
@@ -205,7 +206,7 @@ def refresh(name: str, *, verbose: bool) -> None:
 
 
 def _prepared(name: str, *, must_exist: bool = False) -> EngineStack:
-    """The stack, with everything installed and its sandbox running."""
+    """Return the stack, with everything installed and its sandbox running."""
     copied_state.refuse()
     with BackgroundBuild(chosen(None, name)) as compiling:
         perform(compiling.others())

@@ -112,8 +112,8 @@ class _Batch:
         """Binary mode keeps NUL bytes, but has no client commands. It is left only when that is safe."""
         Thread(target=self._read, args=(lines,), daemon=True).start()
         start, is_whole = self._start()
-        has_nul = any(b"\0" in one for one in start if isinstance(one, bytes))
-        is_binary = has_nul or not is_whole or not any(isinstance(one, Command) for one in start)
+        has_nul = any(b"\0" in piece for piece in start if isinstance(piece, bytes))
+        is_binary = has_nul or not is_whole or not any(isinstance(piece, Command) for piece in start)
         is_table = sys.stdout.isatty() and {"--batch", "--raw"}.isdisjoint(options)
         options = [*options, *["--binary-mode"] * is_binary, *["--table"] * is_table]
         pieces = start if is_whole else chain(start, iter(self.queue.get, None))
@@ -143,7 +143,7 @@ class _Batch:
         self.queue.put(None)
 
     def _start(self) -> tuple[list[Piece], bool]:
-        """The first pieces, and whether they are all."""
+        """Return the first pieces, and whether they are all."""
         pieces, size = list[Piece](), 0
         with suppress(Empty):
             while size < _KNOWN_BYTES:
@@ -204,7 +204,7 @@ def _print_results(client: "subprocess.Popen[bytes]") -> int:
 
 
 def _chosen(members: list[Member], name: str, first_server: Host) -> Member:
-    by_name = {one.name: one for one in members}
+    by_name = {member.name: member for member in members}
     if name:
         if name not in by_name:
             message = f"the stack has no member {name}; its members are {', '.join(by_name)}"
@@ -221,7 +221,9 @@ def _chosen(members: list[Member], name: str, first_server: Host) -> Member:
     answers = dict(zip(by_name, [first, *query_all(members[1:])], strict=True))
     writer = writer_of(answers)
     if writer is None:
-        states = "; ".join(f"{one}: {answer.failure or answer.state}" for one, answer in answers.items())
+        states = "; ".join(
+            f"{member}: {answer.failure or answer.state}" for member, answer in answers.items()
+        )
         message = f"no member accepts queries ({states}); see `galera-swarm status`, or use --member"
         raise OperationError(message)
     return by_name[writer]
