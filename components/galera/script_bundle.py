@@ -16,7 +16,8 @@ class BundleError(ValueError):
 
 
 def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
-    """A bash script that writes `scripts` (name to text) below `into`, then executes the one named `start`.
+    """Return a bash script that writes `scripts` (name to text) below `into`, then executes the one named
+    `start`.
 
     It needs only bash and coreutils. It is not compressed, because its digest decides whether containers are
     recreated, and compressed data differs between zlib versions.
@@ -39,7 +40,7 @@ def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
 
 
 def agents_shared_code() -> dict[str, str]:
-    """services/agent_common, by the paths under which an agent imports it."""
+    """Return the files of services/agent_common, by the paths under which an agent imports them."""
     root = Path(__file__).resolve().parents[2]
     paths = sorted((root / "services" / "agent_common").glob("*.py"))
     return {path.relative_to(root).as_posix(): path.read_text("utf-8") for path in paths}

@@ -83,7 +83,7 @@ class BalancerPlan:
 
 
 def configuration(plan: BalancerPlan) -> str:
-    """Everything but the statistics page, whose password makes it a secret."""
+    """Return the configuration without the statistics page, whose password makes it a secret."""
     parts = [_common(plan), _resolvers(), _member_names(plan), _writer(plan), _reader(plan)]
     return "\n".join(
         [*parts, *(_site(plan.site, plan.max_connections, _site_frontend(plan.image)) if plan.site else ())]
@@ -91,7 +91,9 @@ def configuration(plan: BalancerPlan) -> str:
 
 
 def places(count: int) -> int:
-    """The number of server slots. A restarted container has a new address while its old one is still cached.
+    """Return the number of server slots.
+
+    A restarted container has a new address while its old one is still cached.
 
     It grows in steps, so that scaling from three to seven and back changes no load balancer.
     """
@@ -99,7 +101,8 @@ def places(count: int) -> int:
 
 
 def statistics_page(password: str, *, metrics: bool = False, health: bool = False) -> str:
-    """The statistics frontend: our page (services/load_balancer/members.lua), with HAProxy's own behind it.
+    """Return the statistics frontend: our page (services/load_balancer/members.lua), with HAProxy's own
+    behind it.
 
     metrics, health: also serve Prometheus and keepalived. Without them the text is as in earlier releases, so
     that no load balancer restarts.
@@ -172,8 +175,11 @@ defaults
 
 
 def _resolvers() -> str:
-    """Docker's embedded DNS. Removed addresses are held for a while: a stopping member leaves the DNS before
-    it has handed over its clients, and only the health check decides whether it is up."""
+    """Return the section for Docker's embedded DNS.
+
+    Removed addresses are held for a while: a stopping member leaves the DNS before it has handed over its
+    clients, and only the health check decides whether it is up.
+    """
     return """\
 resolvers swarm
     nameserver embedded 127.0.0.11:53
@@ -201,12 +207,13 @@ backend member-names
 
 
 def _writer(plan: BalancerPlan) -> str:
-    """The writer port. Members choose the writer (services/galera/routing/writer.sh): it answers 200, and
-    the others 404, which keeps their open connections. Each check tells the member how many it has, because
-    the next writer waits for their end. A member that cannot serve answers 503 or not at all, and its
-    connections are closed. While there is no writer, new clients wait
-    (services/load_balancer/writer.lua). Without Lua they wait only in HAProxy's first seconds, when every
-    member counts as up until its first check.
+    """Return the section for the writer port.
+
+    Members choose the writer (services/galera/routing/writer.sh): it answers 200, and the others 404, which
+    keeps their open connections. Each check tells the member how many it has, because the next writer waits
+    for their end. A member that cannot serve answers 503 or not at all, and its connections are closed. While
+    there is no writer, new clients wait (services/load_balancer/writer.lua). Without Lua they wait only in
+    HAProxy's first seconds, when every member counts as up until its first check.
 
     If Galera waits 5 s for an unreachable member, an unreachable writer keeps its connections that long too.
     """
@@ -286,10 +293,12 @@ def _site_frontend(image: str) -> str:
 
 
 def _site(site: SitePlan, max_connections: int, name: str) -> list[str]:
-    """The site's frontend and backends. If one replica has the uploads, it gets every request while it is
-    up, because plugins also write files there during a page view. Only page views move to another replica
-    when it loses the database. Visitors get at most half of the connections, which leaves the rest for SQL,
-    on which the replicas themselves depend."""
+    """Return the site's frontend and backends.
+
+    If one replica has the uploads, it gets every request while it is up, because plugins also write files
+    there during a page view. Only page views move to another replica when it loses the database. Visitors get
+    at most half of the connections, which leaves the rest for SQL, on which the replicas themselves depend.
+    """
     only_files = "!{ method GET HEAD OPTIONS } || { path_beg /wp-admin/ /wp-content/uploads/ }"
     chosen = f"\n    use_backend site-files if {only_files}" if site.files_name else ""
     replicas = _replicas("replica", site.replicas_name, site.replicas)
@@ -316,7 +325,7 @@ frontend {name}
 
 
 def _site_backend(name: str, check: str, servers: list[str], balance: str = "leastconn") -> str:
-    """A site backend. Only requests that failed to connect are retried on another replica."""
+    """Return a site backend. Only requests that failed to connect are retried on another replica."""
     lines = "\n".join(f"    {server}" for server in servers)
     return f"""\
 backend {name}

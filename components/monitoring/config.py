@@ -57,8 +57,8 @@ PLANNED = "/run/planned-figures"
 SERVER_ARGUMENTS = (
     "--collector.disable-defaults",
     *(
-        f"--collector.{one}"
-        for one in (
+        f"--collector.{collector}"
+        for collector in (
             "cpu",
             "diskstats",
             "filesystem",
@@ -170,7 +170,7 @@ def configuration(targets: Targets, alertmanager: str) -> str:
 
 
 def _members(targets: Targets) -> dict[str, Any]:
-    """The job for the members. One exporter queries whichever member the request names."""
+    """Return the job for the members. One exporter queries whichever member the request names."""
     return {
         "job_name": "member",
         "metrics_path": "/probe",
@@ -191,7 +191,10 @@ def _through(exporter: str, targets: Sequence[Target]) -> dict[str, Any]:
 
 
 def _consistency(targets: Targets) -> dict[str, Any]:
-    """What each member knows about lost votes and long DDL. It labels its metrics with its own name."""
+    """Return what each member knows about lost votes and long DDL.
+
+    It labels its metrics with its own name.
+    """
     found = {"names": [targets.members_alias], "type": "A", "port": HEALTH_PORT, "refresh_interval": "15s"}
     return {
         "job_name": "consistency",
@@ -202,7 +205,7 @@ def _consistency(targets: Targets) -> dict[str, Any]:
 
 
 def _services(targets: Targets) -> list[dict[str, Any]]:
-    """The jobs for services that expose their own metrics, each with its own authentication."""
+    """Return the jobs for services that expose their own metrics, each with its own authentication."""
     return [
         {
             "job_name": "load-balancer",
@@ -235,13 +238,18 @@ def _only(names: str) -> dict[str, Any]:
 
 def _static(targets: Sequence[Target]) -> list[dict[str, Any]]:
     return [
-        {"targets": [one.address], "labels": {"instance": one.name, "server": one.server, **one.labels}}
-        for one in targets
+        {
+            "targets": [target.address],
+            "labels": {"instance": target.name, "server": target.server, **target.labels},
+        }
+        for target in targets
     ]
 
 
 def facts(certificates: Mapping[str, str]) -> str:
-    """Recording rules for what cannot be scraped. certificates: expiry by name, in ISO 8601."""
+    """Return recording rules for what cannot be scraped. `certificates` maps names to expiry times in ISO
+    8601.
+    """
     rules = [
         {
             "record": "galera_swarm_certificate_end_seconds",
@@ -254,7 +262,7 @@ def facts(certificates: Mapping[str, str]) -> str:
 
 
 def alert_arguments(url: str) -> list[str]:
-    """Alertmanager's arguments. url: of its web interface, for links in notifications."""
+    """Return Alertmanager's arguments. `url` is that of its web interface, for links in notifications."""
     return [
         f"--config.file={RECEIVERS}",
         f"--web.config.file={PAGE_ACCESS}",
@@ -265,7 +273,7 @@ def alert_arguments(url: str) -> list[str]:
 
 
 def arguments(keep_days: int, keep_gb: int, url: str) -> list[str]:
-    """Prometheus' arguments. url: of its web interface, for links in notifications."""
+    """Return Prometheus' arguments. `url` is that of its web interface, for links in notifications."""
     return [
         f"--web.external-url={url}",
         f"--config.file={CONFIG}",
@@ -282,18 +290,18 @@ def arguments(keep_days: int, keep_gb: int, url: str) -> list[str]:
 
 
 def pages() -> str:
-    """The console template of all pages. It works with Prometheus 2.42 and later, including 3."""
+    """Return the console template of all pages. It works with Prometheus 2.42 and later, including 3."""
     return "".join(part.read_text("utf-8") for part in sorted(_PAGES.glob("*.html")))
 
 
 def members_access(password: str, *, verifies: bool = False) -> str:
-    """mysqld_exporter's login file: TLS if offered or, with `verifies`, verified against AUTHORITY."""
+    """Return mysqld_exporter's login file: TLS if offered or, with `verifies`, verified against AUTHORITY."""
     tls = f"ssl-ca = {AUTHORITY}" if verifies else "tls = preferred"
     return f"[client]\nuser = {ACCOUNT}\npassword = {password}\n{tls}\n"
 
 
 def page_access(password: str, salt: str) -> str:
-    """The web configuration: one user, with a bcrypt hash of the password.
+    """Return the web configuration: one user, with a bcrypt hash of the password.
 
     salt: any text. The same salt gives the same hash, so that the file stays unchanged between runs.
     """
@@ -303,5 +311,5 @@ def page_access(password: str, salt: str) -> str:
 
 
 def as_json(content: Any) -> str:
-    """The text of a configuration file."""
+    """Return the text of a configuration file."""
     return json.dumps(content, indent=1, ensure_ascii=False) + "\n"

@@ -21,7 +21,7 @@ WORD, KEY = "/run/secrets/monitoring_grafana_password", "/run/secrets/monitoring
 
 
 def environment(url: str, memory_mb: int) -> dict[str, str]:
-    """Grafana's environment. Passwords stay in files, referenced by `$__file`. url: for links."""
+    """Return Grafana's environment. Passwords stay in files, referenced by `$__file`. url: for links."""
     offline = {
         "GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES": "false",
         "GF_ANALYTICS_CHECK_FOR_UPDATES": "false",
@@ -42,7 +42,7 @@ def environment(url: str, memory_mb: int) -> dict[str, str]:
 
 
 def source(prometheus: str, password: str) -> str:
-    """The provisioning file of the data source. prometheus: its name on the overlay network."""
+    """Return the provisioning file of the data source. `prometheus` is its name on the overlay network."""
     datasource = {
         "name": "Prometheus",
         "uid": "galera-swarm",
@@ -60,7 +60,7 @@ def source(prometheus: str, password: str) -> str:
 
 
 def provider() -> str:
-    """The provisioning file that points to the dashboards."""
+    """Return the provisioning file that points to the dashboards."""
     dashboard_provider = {
         "name": "galera-swarm",
         "folder": "galera-swarm",
@@ -71,15 +71,15 @@ def provider() -> str:
 
 
 def dashboards() -> dict[str, str]:
-    """The container path of each dashboard in services/monitoring/dashboards, by name."""
+    """Return the container path of each dashboard in services/monitoring/dashboards, by name."""
     return {file.stem: f"{_BOARDS}/{file.name}" for file in sorted((_SERVICES / "dashboards").glob("*.json"))}
 
 
 def dashboard(name: str) -> str:
-    """A dashboard's JSON."""
+    """Return a dashboard's JSON."""
     return (_SERVICES / "dashboards" / f"{name}.json").read_text("utf-8")
 
 
 def start() -> str:
-    """The container's entrypoint script."""
+    """Return the container's entrypoint script."""
     return (_SERVICES / "grafana.sh").read_text("utf-8")
