@@ -58,7 +58,7 @@ def read_rows(output: bytes) -> Rows:
 
 
 def _refuses_session(errors: str) -> bool:
-    """Whether the server has refused the login or `_SESSION`, which an expired password cannot run."""
+    """Return whether the server has refused the login or `_SESSION`, which an expired password cannot run."""
     first = re.search(r"^ERROR (\d+)(?: \(\w+\))?(?: at line (\d+))?", errors, re.MULTILINE)
     return first is not None and is_from_server(int(first[1])) and int(first[2] or 0) <= _SESSION.count("\n")
 
@@ -83,14 +83,14 @@ class Client:
     tls: OutdatedTls | None = None
 
     def query(self, statements: str, seconds: float | None = 10, *, force: bool = False) -> Rows:
-        """The rows of all statements. force: errors only leave rows out."""
+        """Return the rows of all statements. With `force`, errors only leave rows out."""
         with suppress(*[_RefusedError] * force):
             attempt = partial(self._query, statements, seconds, force)
             return log_in(self.user, attempt, lambda exc: isinstance(exc, _RefusedError))
         return []
 
     def login(self) -> list[str]:
-        """The options for another client program, with a user that the server accepts now."""
+        """Return the options for another client program, with a user that the server accepts now."""
         user = self.user and self.value("SET wsrep_sync_wait = 0; SELECT USER()").partition("@")[0]
         return [*self._options(), *_as(user)]
 
@@ -131,7 +131,7 @@ class Client:
         command += ["--force", "--unbuffered"] if force else ["--quick"]
         parts = [statements] if isinstance(statements, str) else statements
         with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as errors:
-            given.writelines(one.encode() for one in chain([_SESSION], parts))
+            given.writelines(part.encode() for part in chain([_SESSION], parts))
             given.seek(0)
             with subprocess.Popen(command, stdin=given, stdout=subprocess.PIPE, stderr=errors) as process:
                 for line in process.stdout or ():
@@ -143,22 +143,22 @@ class Client:
                 raise SqlError(message)
 
     def value(self, statements: str, seconds: float = 10) -> str:
-        """The last value of the last row; empty if there is none."""
+        """Return the last value of the last row; empty if there is none."""
         rows = self.query(statements, seconds)
         return rows[-1][-1] if rows else ""
 
     def status(self, name: str) -> str:
-        """A global status variable."""
+        """Return a global status variable."""
         return self.value(f"SHOW GLOBAL STATUS LIKE '{name}'")
 
     def is_synced(self) -> bool:
-        """Whether the server is a Synced member, and so in a Primary component."""
+        """Return whether the server is a Synced member, and so in a Primary component."""
         with suppress(SqlError):
             return self.status("wsrep_local_state_comment") == "Synced"
         return False
 
     def serves(self) -> bool:
-        """Whether the server can take writes: it is Synced, a donor or desynced."""
+        """Return whether the server can take writes: it is Synced, a donor or desynced."""
         with suppress(SqlError):
             return self.status("wsrep_local_state") in ("2", "4")
         return False
@@ -196,13 +196,16 @@ class Cluster:
                 file.write("\n".join([*lines, ""]))
 
     def others(self) -> list[Client]:
-        """All members but ours. Certificates name their services, so with a CA they are reached by name."""
+        """Return all members but ours.
+
+        Certificates name their services, so with a CA they are reached by name.
+        """
         addresses = sorted(_resolved(self._config.peers) - _resolved(self._config.member_host))
         is_verified = bool(text_of(self._config.secret("authority")))
         return [self._client(_service_at(address) if is_verified else address) for address in addresses]
 
     def everybody(self) -> list[Client]:
-        """All members, ours last, since a backup may block it."""
+        """Return all members, ours last, since a backup may block it."""
         return [*self.others(), self.own]
 
     def anywhere(
@@ -219,7 +222,7 @@ class Cluster:
         raise SqlError(message)
 
     def standings(self, seconds: float = 10) -> list[Standing]:
-        """The state of the member at each address; empty for one that does not answer."""
+        """Return the state of the member at each address; empty for one that does not answer."""
         found = []
         for member in self.everybody():
             try:
@@ -233,13 +236,13 @@ class Cluster:
 
 def _resolved(name: str) -> set[str]:
     try:
-        return {str(one[4][0]) for one in socket.getaddrinfo(name, None, socket.AF_INET)}
+        return {str(info[4][0]) for info in socket.getaddrinfo(name, None, socket.AF_INET)}
     except OSError:
         return set()
 
 
 def _service_at(address: str) -> str:
-    """The service at an address, which Docker's DNS resolves to SERVICE.SLOT.TASK.NETWORK."""
+    """Return the service at an address, which Docker's DNS resolves to SERVICE.SLOT.TASK.NETWORK."""
     try:
         return socket.gethostbyaddr(address)[0].partition(".")[0]
     except OSError:

@@ -91,7 +91,10 @@ class Sampler:
         except OSError:
             self.failure = f"the name {self._login.name} does not resolve"
         found = on_each(dict.fromkeys(addresses), lambda address, _: self._try(address))
-        return {one.name: one for one in sorted(filter(None, found.values()), key=lambda one: one.name)}
+        return {
+            sample.name: sample
+            for sample in sorted(filter(None, found.values()), key=lambda sample: sample.name)
+        }
 
     def _try(self, address: str) -> Sample | None:
         try:

@@ -45,15 +45,15 @@ class WriteCheck:
     def judge(self, samples: Mapping[str, Sample]) -> Blockage | None:
         """Takes the next samples, and returns the blockage if there is one."""
         self._history = {name: self._history.get(name, deque()) for name in samples}
-        self._probes = {name: one for name, one in self._probes.items() if name in samples}
-        newest = max((one.position for one in samples.values()), default=0)
+        self._probes = {name: probe for name, probe in self._probes.items() if name in samples}
+        newest = max((sample.position for sample in samples.values()), default=0)
         for name, now in samples.items():
             history = self._history[name]
             self._probe(now, bool(history) and is_suspect(history[-1], now, newest))
             history.append(now)
             while len(history) > 1 and now.at - history[1].at >= BLOCKED_SECONDS:
                 history.popleft()
-        waited = {name: self._waited(one, samples) for name, one in samples.items()}
+        waited = {name: self._waited(sample, samples) for name, sample in samples.items()}
         blocked = [name for name in waited if waited[name] >= BLOCKED_SECONDS]
         if not blocked:
             self._last = None
@@ -89,42 +89,46 @@ class WriteCheck:
             probe.has_committed = True
 
     def _waited(self, now: Sample, samples: Mapping[str, Sample]) -> float:
-        """For how long writes have been seen not to commit on this member."""
+        """Return for how long writes have been seen not to commit on this member."""
         probe, history = self._probes.get(now.name), self._history[now.name]
         waits = [now.at - probe.since] if probe and not probe.has_committed else [0.0]
         # The probe would pass in these cases: it uses its own table, and ignores read_only.
         if now.position - history[0].position <= FEW_COMMITS:
-            waits += [one.seconds for one in _writers(now) if one.waits_for_lock]
-        if all(one.refuses for one in (*samples.values(), *history)):
+            waits += [writer.seconds for writer in _writers(now) if writer.waits_for_lock]
+        if all(sample.refuses for sample in (*samples.values(), *history)):
             waits.append(now.at - history[0].at)
         return max(waits)
 
 
 def is_suspect(before: Sample, now: Sample, newest: int) -> bool:
-    """Whether the member stands still although there is something to commit. newest: the highest position."""
+    """Return whether the member stands still although there is something to commit. `newest` is the highest
+    position.
+    """
     is_failing = now.writes > before.writes and now.rollbacks > before.rollbacks
     is_behind = now.queued > 0 or now.is_paused or newest > now.position
     # A write that waits for a lock is judged without a probe, whose commit would look like progress.
-    is_waiting = any(not one.waits_for_lock for one in _writers(now))
+    is_waiting = any(not writer.waits_for_lock for writer in _writers(now))
     return now.position == before.position and (is_failing or is_behind or is_waiting)
 
 
 def causes(samples: Mapping[str, Sample], errors: Mapping[str, str]) -> Iterator[tuple[str, str, str]]:
-    """Member, cause and statement; the most telling first. errors: of the probes, by member."""
-    slowest_first = sorted(samples.values(), key=lambda one: (not one.pauses_others, one.position))
-    running = [(member.name, one) for member in slowest_first for one in member.sessions]
-    for name, one in running:
-        if not one.waits_for_lock and _DDL.match(_bare(one)) and "isolation" not in one.state:
-            yield name, "it runs a schema change", _shown(one)
-    for name, one in running:
-        if one.is_applier and "find_row" in one.state:
+    """Yield the member, cause and statement, the most specific first. `errors` are those of the probes, by
+    member.
+    """
+    slowest_first = sorted(samples.values(), key=lambda sample: (not sample.pauses_others, sample.position))
+    running = [(member.name, session) for member in slowest_first for session in member.sessions]
+    for name, session in running:
+        if not session.waits_for_lock and _DDL.match(_bare(session)) and "isolation" not in session.state:
+            yield name, "it runs a schema change", _shown(session)
+    for name, session in running:
+        if session.is_applier and "find_row" in session.state:
             cause = "it searches the table for every changed row, as it must without a primary key"
-            yield name, cause, _shown(one)
-        elif one.is_applier and not one.waits_for_lock:
-            yield name, "it is still applying a transaction", _shown(one)
-    for name, one in sorted(running, key=lambda pair: not _DDL.match(_bare(pair[1]))):
-        if one.waits_for_lock and not _READS.match(_bare(one)):
-            yield name, "a statement waits for a lock that another session holds", _shown(one)
+            yield name, cause, _shown(session)
+        elif session.is_applier and not session.waits_for_lock:
+            yield name, "it is still applying a transaction", _shown(session)
+    for name, session in sorted(running, key=lambda pair: not _DDL.match(_bare(pair[1]))):
+        if session.waits_for_lock and not _READS.match(_bare(session)):
+            yield name, "a statement waits for a lock that another session holds", _shown(session)
     for member in slowest_first:
         if member.pauses_others:
             yield member.name, "it is behind, and pauses the others by flow control", ""
@@ -135,7 +139,9 @@ def causes(samples: Mapping[str, Sample], errors: Mapping[str, str]) -> Iterator
 
 
 def _writers(member: Sample) -> list[Session]:
-    return [one for one in member.sessions if not one.is_applier and not _READS.match(_bare(one))]
+    return [
+        session for session in member.sessions if not session.is_applier and not _READS.match(_bare(session))
+    ]
 
 
 def _bare(session: Session) -> str:
@@ -144,7 +150,7 @@ def _bare(session: Session) -> str:
 
 
 def _shown(session: Session) -> str:
-    """The statement up to its first value, which could be a password: it ends up in alerts."""
+    """Return the statement up to its first value, which could be a password: it ends up in alerts."""
     text = _bare(session)
     if value := _VALUES.search(text):
         text = f"{text[: value.start()]} ..."
