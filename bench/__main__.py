@@ -61,7 +61,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def _measure(bare: Stage, seen: list[Stage], console: Console) -> None:
-    """One run of all selected steps. Results are recorded as they arrive, so a failure loses none."""
+    """Run all selected steps once. Results are recorded as they arrive, so a failure loses none."""
     wanted, figures = bare.wanted, bare.figures
     stacked = [step for step in STEPS if step.name in wanted]
     for run in dict.fromkeys(step.run for step in ALONE if step.name in wanted):
