@@ -46,26 +46,28 @@ def kill(victims: list[Server], strikes: Strikes) -> None:
 
 
 def freeze(victims: list[Server], strikes: Strikes) -> None:
-    _together(victims, lambda one: faults.NODE_ACTIONS["freeze"](Docker(), checkout_layout(), one.guest_id))
+    _together(
+        victims, lambda victim: faults.NODE_ACTIONS["freeze"](Docker(), checkout_layout(), victim.guest_id)
+    )
     strikes()
 
 
 def power_cut(victims: list[Server], strikes: Strikes) -> None:
     freeze(victims, strikes)
     with redirect_stderr(io.StringIO()) as output:
-        faults.node(Namespace(nodes=[str(one.guest_id) for one in victims], action="crash"))
+        faults.node(Namespace(nodes=[str(victim.guest_id) for victim in victims], action="crash"))
     if "keeps its unsynced writes" in output.getvalue():
         raise RuntimeError(output.getvalue())
 
 
 def partition(victims: list[Server], strikes: Strikes) -> None:
-    _together(victims, lambda one: one.run(_ISOLATE))
+    _together(victims, lambda victim: victim.run(_ISOLATE))
     strikes()
 
 
 def full_disk(victims: list[Server], strikes: Strikes) -> None:
     strikes()  # the first allocations take nearly all the space, and may already end the activity
-    _together(victims, lambda one: one.run(_FILL))
+    _together(victims, lambda victim: victim.run(_FILL))
 
 
 def undo(servers: list[Server]) -> None:
@@ -73,8 +75,8 @@ def undo(servers: list[Server]) -> None:
     layout = checkout_layout()
     power = Power(layout, Docker(), Disks(layout.disks))
     reconnect = _ISOLATE.replace(" -A ", " -D ")
-    _together(servers, lambda one: power.change(one.guest_id, "on"))
-    _together(servers, lambda one: one.run(f"{reconnect}; rm -rf {_FILLER}"))
+    _together(servers, lambda server: power.change(server.guest_id, "on"))
+    _together(servers, lambda server: server.run(f"{reconnect}; rm -rf {_FILLER}"))
 
 
 FAULTS = {

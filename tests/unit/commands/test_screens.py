@@ -144,7 +144,7 @@ def test_the_sandbox_shows_its_servers_whole(
 ) -> None:
     names = FakeCluster().servers.values()
     guests = [
-        {"id": 100007, "hostname": one, "domain": "example.org", "powerState": "RUNNING"} for one in names
+        {"id": 100007, "hostname": name, "domain": "example.org", "powerState": "RUNNING"} for name in names
     ]
     report = {
         "api": {"answers": False, "failing": []},

@@ -15,7 +15,7 @@ from tests.unit.settings.config import WAN_ENVIRONMENT
 
 
 def contends(shell: Shell, *answers: str, claims: bool = False) -> list[str]:
-    """Whether one older member counts as serving, after each of these answers of its port."""
+    """Return whether one older member counts as serving, after each of these answers of its port."""
     quoted = " ".join(f"'{answer}'" for answer in answers)
     return shell.run(
         f"{': >$claim_file; ' if claims else ''}"

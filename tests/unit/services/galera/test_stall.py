@@ -51,9 +51,9 @@ def examined(member: Shell, samples: str, flow: str, *others: str, **more: str) 
     view = ",".join(["galera-1", *(f"p{n}" for n in range(len(others)))])
     (member.keep / "view").write_text(f"{UUID_A} 5 {view}{more.get('has_left', '')}\n")
     lines = (
-        f"answer member=p{n} phase=primary view_seqno=6 view={view} {one} address=1\n"
-        for n, one in enumerate(others)
-        if one
+        f"answer member=p{n} phase=primary view_seqno=6 view={view} {fields} address=1\n"
+        for n, fields in enumerate(others)
+        if fields
     )
     (member.run_dir / "peers").write_text("".join(lines))
     return ", ".join(member.run(EXAMINE, samples=samples, own_flow=flow, **more).splitlines())
@@ -133,7 +133,7 @@ def test_it_stays_where_leaving_could_cost_the_quorum_or_help_nobody(
     member: Shell, others: list[str], refuses: str, status: int
 ) -> None:
     assert examined(member, FULL, "pausing", *others, refuses=refuses) == f"2: {status} disk-full"
-    assert not {"left_stalled", "step_down", "stalled"} & {one.name for one in member.run_dir.iterdir()}
+    assert not {"left_stalled", "step_down", "stalled"} & {path.name for path in member.run_dir.iterdir()}
 
 
 def test_the_second_of_two_stalled_members_learns_from_a_peer_that_the_first_has_left(member: Shell) -> None:
