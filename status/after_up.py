@@ -52,7 +52,10 @@ def _foreign_repository(report: Report) -> str:
 
 
 def screens(report: Report, device: Device) -> dict[str, str]:
-    """The texts of `Verdict` in operations/deploy/status_check.py. In a terminal no warning is left out."""
+    """Return the texts of `Verdict` in operations/deploy/status_check.py.
+
+    In a terminal no warning is left out.
+    """
     if not device.is_terminal:
         return {"screen": rendered(report, device)}
     found, heading = assess(report), state(report)

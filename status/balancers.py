@@ -149,7 +149,7 @@ def _listed(members: str) -> list[str]:
 
 def _brief(outputs: Outputs, balancers: Sequence[BalancerNow]) -> str:
     up = [balancer for balancer in balancers if balancer.state == "up"]
-    writers = " and ".join(dict.fromkeys(one.writer for one in up)) or "none"
+    writers = " and ".join(dict.fromkeys(balancer.writer for balancer in up)) or "none"
     line = f"{len(up)} of {len(balancer_services(outputs))} up, writes go to {writers}"
     return "; ".join([line, *virtual_ip_faults(balancers)])
 

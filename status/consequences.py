@@ -35,10 +35,10 @@ class Failures:
 def failures_of(report: Report, findings: Sequence[Fault]) -> Failures:
     """findings: of the servers that answer."""
     now = report.now
-    servers = {*now.silent, *(finding.server for finding in findings if finding.stops_containers)}
-    lost = sum(member.server in servers for member in now.members)
+    servers = {*now.silent, *(one.server for one in findings if one.stops_containers)}
+    lost = sum(one.server in servers for one in now.members)
     has_lost_quorum = 0 < lost < len(now.members) <= 2 * lost and not now.serving
-    absent = [member for member in now.members if member.state != "Synced" and member.server not in servers]
+    absent = [one for one in now.members if one.state != "Synced" and one.server not in servers]
     stopped = {
         name: printable(text)
         for name, count in now.declared.services.items()
@@ -57,7 +57,7 @@ def failures_of(report: Report, findings: Sequence[Fault]) -> Failures:
 
 def lacking(now: StackNow) -> list[str]:
     """The declared services that run fewer containers than the swarm wants."""
-    listed = {service.get("Name"): service.get("Replicas", "") for service in now.services}
+    listed = {one.get("Name"): one.get("Replicas", "") for one in now.services}
     counts = {name: listed[name].split()[0].split("/") for name in now.declared.services if name in listed}
     return [name for name, (running, wanted) in counts.items() if int(running) < int(wanted)]
 
@@ -76,7 +76,7 @@ def without(report: Report, failures: Failures) -> Report:
     is_out = bool(now.members) and not now.serving
     managers = set(outputs.get("swarm", {}).get("managers", ()))
     lacks_leader = now.lacks_leader and not 0 < len(managers) <= 2 * len(managers & {*failures.servers})
-    gone = {*failures.servers, *(member.member for member in failures.members)}
+    gone = {*failures.servers, *(one.member for one in failures.members)}
     gone |= {server for server, name in balancers.VIEW.places(outputs).items() if name in failures.services}
 
     def remaining(view: View, rows: Sequence[Any]) -> tuple[Any, ...]:
@@ -113,18 +113,14 @@ def consequences(report: Report, rest: Report, failures: Failures) -> Iterator[s
     now = report.now
     if failures.has_lost_quorum:
         yield "the cluster has no quorum (docs/runbooks/cluster.md#quorum-is-lost)"
-    if lost := [
-        member for member in now.members if member.server in failures.servers and member.state != "Synced"
-    ]:
+    if lost := [one for one in now.members if one.server in failures.servers and one.state != "Synced"]:
         state = lost[0].state if len({one.state for one in lost}) == 1 else "not Synced"
         yield f"{', '.join(one.member for one in lost)} {'is' if len(lost) == 1 else 'are'} {state}"
     if now.lacks_leader and not rest.now.lacks_leader:
         yield "the swarm has no leader"
     if count := len(failures.displaced):
         yield f"{count} {'service lacks' if count == 1 else 'services lack'} containers"
-    if count := len(
-        {probe.address for probe in now.probes if probe.problem and probe not in rest.now.probes}
-    ):
+    if count := len({one.address for one in now.probes if one.problem and one not in rest.now.probes}):
         yield f"{count} address {'check fails' if count == 1 else 'checks fail'}"
     if checks.problem(now.checked) != checks.problem(rest.now.checked):
         yield checks.problem(now.checked)

@@ -81,7 +81,9 @@ def etcd_table(outputs: Outputs, members: Sequence[EtcdNow]) -> Table:
 
 def _brief(outputs: Outputs, members: Sequence[EtcdNow]) -> str:
     unwell = [member for member in members if member.health != "healthy"]
-    states = [f"{one.member}: {one.state if one.alarms == '-' else one.alarms}" for one in unwell]
+    states = [
+        f"{member.member}: {member.state if member.alarms == '-' else member.alarms}" for member in unwell
+    ]
     return "; ".join(
         [f"{len(members) - len(unwell)} of {len(etcd_services(outputs))} members healthy", *states]
     )

@@ -41,7 +41,7 @@ def _addresses(now: StackNow) -> Iterator[str]:
 
 
 def service_faults(now: StackNow) -> Iterator[str]:
-    """A sentence for each declared service that does not run as declared."""
+    """Yield a sentence for each declared service that does not run as declared."""
     if now.declared.failure:
         yield f"The declared services and users are unknown: {now.declared.failure}"
     if now.declared.services and not now.services:

@@ -33,7 +33,7 @@ def _members(report: Report) -> Block:
     whole, absent = member_table(database, members), member_table(database, [])
     absent.rows = [row for row, one in zip(whole.rows, members, strict=True) if one.state != "Synced"]
     whole.whole = absent.whole = ""
-    names = [f"{member.member} {member.state}" for member in members]
+    names = [f"{one.member} {one.state}" for one in members]
     return Block([[whole, ""], [", ".join(names)], [absent] if absent.rows else [], []], [_MEMBERS] * 3)
 
 
@@ -61,9 +61,7 @@ def _warnings(stack: str, warnings: Sequence[str]) -> Block:
         hidden = len(warnings) - count
         more = f" and {hidden} {'more ' * bool(count)}warning{'s' * (hidden > 1)}" * bool(hidden)
         pointer = Text(f"Every row{more}: galera-swarm {EVERYTHING} --stack {stack}", "dim")
-        forms.append(
-            [*(Text(f"Warning: {warning.lstrip()}", "yellow") for warning in warnings[:count]), pointer, ""]
-        )
+        forms.append([*(Text(f"Warning: {one.lstrip()}", "yellow") for one in warnings[:count]), pointer, ""])
     return Block([*forms, []], [*[_WARNINGS] * len(warnings), _MEMBERS])
 
 
@@ -86,9 +84,7 @@ def _service_rows(report: Report, rest: Report) -> Iterator[_Row]:
     if short := lacking(now):
         yield "containers", _DEGRADED, f"{len(short)} of {len(now.services)} services lack some"
     elif now.services:
-        counts = [
-            str(service.get("Replicas", "")).partition(" ")[0].partition("/") for service in now.services
-        ]
+        counts = [str(one.get("Replicas", "")).partition(" ")[0].partition("/") for one in now.services]
         running = sum(count == wanted for count, _, wanted in counts)
         yield (
             "containers",

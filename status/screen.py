@@ -48,7 +48,7 @@ def screen(report: Report) -> Iterator[Part]:
 
 
 def paragraphs(report: Report, found: Mapping[str, list[str]]) -> Iterator[Text]:
-    """The text below the tables. A red paragraph is a problem, and a yellow one a warning.
+    """Yield the text below the tables. A red paragraph is a problem, and a yellow one a warning.
 
     found: as from `stack_faults`.
     """
@@ -105,7 +105,7 @@ def _servers(outputs: Outputs, now: StackNow) -> Table:
 
 
 def member_table(database: Database, members: Sequence[MemberNow]) -> Table:
-    """One line for each member."""
+    """Return one line for each member."""
     optional = ("SERVER", "ENDPOINT", "CLUSTER", "COMMITTED", "SIZE")
     table = Table("MEMBER", "SERVER", "STATE", "CLUSTER", "SIZE", "COMMITTED", "ENDPOINT", optional=optional)
     endpoints = {endpoint["member"]: endpoint for endpoint in database.get("endpoints", ())}

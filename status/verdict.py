@@ -15,7 +15,7 @@ _CAUSES, _DETAILS, _EVIDENCE = 1, 3, 7
 
 
 def state(report: Report) -> list[Part]:
-    """How many members and servers work, and whether the database accepts writes."""
+    """Return how many members and servers work, and whether the database accepts writes."""
     now = report.now
     synced = sum(member.state == "Synced" for member in now.members)
     counts = f"{synced} of {len(now.members)} members Synced, {len(now.answering)} servers reachable"
@@ -23,7 +23,7 @@ def state(report: Report) -> list[Part]:
 
 
 def writes(now: StackNow) -> Text:
-    """Whether the database accepts writes. It says so only on the evidence of a member."""
+    """Return whether the database accepts writes. It says so only on the evidence of a member."""
     if not now.serving:
         unknown = sum(member.state in ("unreachable", "no answer") for member in now.members)
         if unknown == len(now.members):
@@ -33,14 +33,14 @@ def writes(now: StackNow) -> Text:
         )
     if now.schema_change or (now.checked and now.checked.blockage):
         return Text("The database does NOT accept writes: they are blocked.", "red")
-    if any(one.is_read_only for one in now.serving):
+    if any(member.is_read_only for member in now.serving):
         return Text(
             "The database does NOT accept writes: it is read-only (docs/how-to/standby.md).", "yellow"
         )
     if len(clusters := by_cluster(now.serving)) > 1:
         return Text(f"The database accepts writes in {len(clusters)} SEPARATE clusters.", "red")
     tried = [probe for probe in now.probes if probe.role != "reader" and probe.source not in now.silent]
-    if tried and all(one.problem for one in tried):
+    if tried and all(probe.problem for probe in tried):
         return Text("The members accept writes, but NO address that was tried leads to them.", "red")
     if now.checked and now.checked.blind:
         return Text("The database should accept writes, but no test write confirms it.", "yellow")
@@ -50,7 +50,9 @@ def writes(now: StackNow) -> Text:
 def verdict(
     stack: str, heading: Sequence[Part], problems: Sequence[Problem], warnings: int, *, otherwise: str = "sql"
 ) -> list[Block]:
-    """The blocks that end a screen. heading: as from `state`. otherwise: the command without a problem."""
+    """Return the blocks that end a screen. `heading` is as from `state`, and `otherwise` is the command
+    without a problem.
+    """
     if not problems:
         good = f"No problems, {warnings} warning{'s' * (warnings > 1)}." if warnings else "No problems."
         return [Block([[*heading, f"{good} {next_command(stack, otherwise)}"]])]
@@ -62,15 +64,15 @@ def verdict(
 
 
 def next_command(stack: str, command: str) -> str:
-    """The line with the command to run next."""
+    """Return the line with the command to run next."""
     return f"Next: galera-swarm {command} --stack {stack}"
 
 
 def _listed(problems: Sequence[Problem], shown: int, detailed: int, *, evidence: bool = False) -> list[Part]:
     parts: list[Part] = []
-    for at, one in enumerate(problems[:shown]):
-        parts.append(Text(f"Problem{f' {at + 1}' * (len(problems) > 1)}: {one.cause}", "red"))
-        lines = [*one.details, *(one.evidence if evidence else ())] if at < detailed else []
+    for at, problem in enumerate(problems[:shown]):
+        parts.append(Text(f"Problem{f' {at + 1}' * (len(problems) > 1)}: {problem.cause}", "red"))
+        lines = [*problem.details, *(problem.evidence if evidence else ())] if at < detailed else []
         parts += (f"  {line}" for line in lines)
     if shown < len(problems):
         parts.append(f"{len(problems) - shown} more: galera-swarm {EVERYTHING}")

@@ -55,7 +55,10 @@ class _Display:
 
 
 def frame(report: Report, footer: str, device: Device) -> str:
-    """One screen, which leaves a row for the cursor. If even the verdict is too long, its end is lost."""
+    """Return one screen, which leaves a row for the cursor.
+
+    If even the verdict is too long, its end is lost.
+    """
     if not device.is_terminal:
         return f"{rendered(report, device)}\n{footer}"
     last = wrap(footer, device.columns)[:2]
