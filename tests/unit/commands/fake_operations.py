@@ -88,13 +88,13 @@ def _backups(cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     )
     found = {"time": _SECONDS, "gtid": _GTID, "database": "shop", "statement": "DROP TABLE orders"}
     line = f"find: found {json.dumps(found | {'before': f'@{_SECONDS - 1}'})}"
-    agent = SimpleNamespace(reads_source=True, run=lambda *_, tell: tell(line))
+    agent = SimpleNamespace(reads_source=True, run=lambda *_, on_line: on_line(line))
     upload = {"id": "9f8e7d6c", "time": AT.isoformat(), "bytes": 4096}
     monkeypatch.setattr("operations.backup.agents.agents_of", lambda *_, **__: nullcontext([agent]))
     monkeypatch.setattr("operations.backup.listing.listed", lambda _: stored)
     monkeypatch.setattr("operations.backup.uploads.listed_uploads", lambda *_: [upload])
     monkeypatch.setattr("operations.backup.archiving.archive_now", lambda _: "")
-    monkeypatch.setattr("operations.backup.search.whose_turn", lambda _: agent)
+    monkeypatch.setattr("operations.backup.search.active_agent", lambda _: agent)
 
 
 def _drill(cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
