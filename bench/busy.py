@@ -15,9 +15,9 @@ from bench.failures import Deployed
 from bench.stage import Stage
 from bench.timeline import show, timed_log_lines
 from providers.containers import list_containers, require_container
+from tests.e2e.balancer_clients import balancer_ports
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.cluster import Cluster
-from tests.e2e.doors import balancer_ports
 from tests.e2e.full_stack import images_of
 from tests.e2e.galera_stack.test_takeover import checkout_of
 from tests.e2e.ledger import Endpoint, Ledger, connect

@@ -13,8 +13,8 @@ from bench.stage import Stage
 from bench.timeline import show, timed_log_lines
 from providers.containers import require_container
 from services.backup.backup_agent.notebook import TABLE
+from tests.e2e.balancer_clients import balancer_ports, behind
 from tests.e2e.cluster import VOLUME, Cluster
-from tests.e2e.doors import balancer_ports, behind
 from tests.e2e.galera_service.random_sql import rows
 from tests.e2e.ledger import connect
 from tests.e2e.stack import await_condition

@@ -27,8 +27,8 @@ from bench.stage import Stage, timed
 from bench.typed import typed
 from settings.model.load_balancer import LoadBalancer
 from tests.e2e import pools
+from tests.e2e.balancer_clients import balancer_ports, writers
 from tests.e2e.cloud import bring_images, sandbox
-from tests.e2e.doors import balancer_ports, writers
 from tests.e2e.ledger import Ledger, connect
 from tests.e2e.stack import ROOT, EngineFailedError
 from tests.e2e.witness import witnessed

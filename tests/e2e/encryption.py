@@ -6,7 +6,7 @@ import pymysql
 
 from sandbox.nodes.layout import PRIVATE_NETWORK
 from tests.e2e.cluster import Cluster
-from tests.e2e.ear import WORD, capturing
+from tests.e2e.packet_capture import WORD, capturing
 from tests.e2e.stack import Stack, await_condition
 from tests.e2e.witness import sizes_seen_during_up, witnessed
 

@@ -20,8 +20,8 @@ from operations.drill.plan import Step
 from operations.drill.run import PREFIX, Result, drill
 from status.readiness import Watch
 from tests.e2e.address.site import Site, deployed
+from tests.e2e.balancer_clients import writers
 from tests.e2e.cloud import bring_images
-from tests.e2e.doors import writers
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import images_of
 from tests.e2e.ledger import connect

@@ -15,9 +15,9 @@ from typing import Any
 import pytest
 
 from tests.e2e.alarms import Alarms, Diary
+from tests.e2e.balancer_clients import balancer_ports
 from tests.e2e.cloud import on_node
 from tests.e2e.cluster import Cluster
-from tests.e2e.doors import balancer_ports
 from tests.e2e.figures import Figures
 from tests.e2e.ledger import Ledger, ask
 from tests.e2e.stack import ROOT, Stack, await_condition

@@ -16,9 +16,9 @@ import pytest
 
 from components.host.priority import CPU_SHARES
 from tests.e2e import migrations
+from tests.e2e.balancer_clients import balancer_ports, lose_the_writer, writers
 from tests.e2e.cloud import answers, docker, guests
 from tests.e2e.cluster import Cluster
-from tests.e2e.doors import balancer_ports, lose_the_writer, writers
 from tests.e2e.encryption import believes
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.ledger import ask

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Any
 
 from settings.model.load_balancer import LoadBalancer
+from tests.e2e.balancer_clients import behind
 from tests.e2e.cloud import bring_images, sandbox
 from tests.e2e.cluster import Cluster, Member
-from tests.e2e.doors import behind
 from tests.e2e.ledger import Endpoint, Ledger
 from tests.e2e.stack import ROOT, Stack, await_condition, temporary_stack
 

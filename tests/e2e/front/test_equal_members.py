@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 
 from settings.model.load_balancer import LoadBalancer
+from tests.e2e.balancer_clients import balancer_ports, lose_the_writer, print_result, writers
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
-from tests.e2e.doors import balancer_ports, lose_the_writer, print_result, writers
 from tests.e2e.homogeneous import deployed
 from tests.e2e.ledger import Ledger, ask
 from tests.e2e.stack import Stack, await_condition

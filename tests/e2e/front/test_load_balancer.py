@@ -9,9 +9,7 @@ from typing import Any
 import pytest
 
 from settings.model.load_balancer import LoadBalancer
-from tests.e2e.cloud import bring_images, docker, node_container
-from tests.e2e.cluster import Cluster
-from tests.e2e.doors import (
+from tests.e2e.balancer_clients import (
     REFUSED_LIMIT_SECONDS,
     balancer_ports,
     behind,
@@ -19,6 +17,8 @@ from tests.e2e.doors import (
     print_result,
     writers,
 )
+from tests.e2e.cloud import bring_images, docker, node_container
+from tests.e2e.cluster import Cluster
 from tests.e2e.ledger import Ledger, ask, connect
 from tests.e2e.neighbour import only_published_ports_answer
 from tests.e2e.stack import Stack, await_condition

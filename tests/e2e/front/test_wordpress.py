@@ -13,10 +13,10 @@ from selenium.common.exceptions import WebDriverException
 from settings.model.backup import Backup
 from settings.model.load_balancer import LoadBalancer
 from settings.model.wordpress import WordPress
+from tests.e2e.balancer_clients import balancer_ports, writers
 from tests.e2e.browser import Browser, browser
 from tests.e2e.cloud import bring_images, cancel_by_hand, docker, guests, node_container, on_node, seen_on
 from tests.e2e.cluster import Cluster
-from tests.e2e.doors import balancer_ports, writers
 from tests.e2e.ledger import Ledger
 from tests.e2e.stack import Stack, await_condition
 

@@ -10,7 +10,7 @@ import pytest
 
 from operations.drill.ledger import is_alive
 from status.balancers import read_statistics
-from tests.e2e.doors import behind
+from tests.e2e.balancer_clients import behind
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually

@@ -13,9 +13,9 @@ import pytest
 
 from providers.galera.sql import NoSqlError, sql, values
 from providers.ssh import Completed, Session
-from tests.e2e.ear import WORD, capturing
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.members import Ledger, Members, eventually
+from tests.e2e.packet_capture import WORD, capturing
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 

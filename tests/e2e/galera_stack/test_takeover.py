@@ -13,9 +13,9 @@ from typing import Any
 import pytest
 
 from settings import stack_file
+from tests.e2e.balancer_clients import balancer_ports
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
-from tests.e2e.doors import balancer_ports
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import images_of
 from tests.e2e.ledger import Ledger, ask

@@ -9,7 +9,7 @@ from contextlib import ExitStack, contextmanager
 import pytest
 
 from bench.results import Figure
-from tests.e2e.doors import balancer_ports, behind, writers
+from tests.e2e.balancer_clients import balancer_ports, behind, writers
 from tests.e2e.ledger import Ledger, ask
 from tests.e2e.stack import await_condition
 from tests.e2e.wan import DELAY_MS, JITTER_MS

@@ -7,8 +7,8 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from typing import Any
 
+from tests.e2e.balancer_clients import writers
 from tests.e2e.cluster import Member
-from tests.e2e.doors import writers
 from tests.e2e.stack import await_condition
 from tests.faults.soak import absence
 from tests.faults.soak.clients import Clients

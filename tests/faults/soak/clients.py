@@ -9,7 +9,7 @@ from typing import Any
 
 import pymysql
 
-from tests.e2e.doors import balancer_ports
+from tests.e2e.balancer_clients import balancer_ports
 from tests.e2e.ledger import Endpoint, connect
 from tests.faults.soak.record import ACCOUNTS, Contents, Kind, Record, parties
 

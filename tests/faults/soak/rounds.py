@@ -9,8 +9,8 @@ from dataclasses import replace
 
 import pymysql
 
+from tests.e2e.balancer_clients import balancer_ports
 from tests.e2e.cluster import Member
-from tests.e2e.doors import balancer_ports
 from tests.e2e.pools import LEADER, Pools, create_account, double_holders
 from tests.e2e.stack import ROOT, await_condition
 from tests.faults.soak import absence, checks

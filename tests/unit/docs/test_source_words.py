@@ -18,7 +18,7 @@ CODE_WORDS = WORDS | {r"said|told": "message, output, reported", r"onlooker": "c
 NAMES = re.compile(
     r"""ClusterBirth\w* | BirthOffer | birth_(offer|provider) | EtcdDoor | ANEW | \b(born|proof|told)=
     | (["']|\\n)(birth|born|proof)(["']|\\+t) | [/-](birth|born|proof)\b | \b(birth|proof)/ | proof\ +of\b
-    | birth\.(sh|draft) | lb-door | test_birth\.py | backup_proof | e2e\.doors""",
+    | birth\.(sh|draft) | lb-door | test_birth\.py | backup_proof""",
     re.VERBOSE,
 )
 
