@@ -8,13 +8,12 @@ from dataclasses import dataclass, replace
 
 from client.outputs import AccessHost, Outputs
 from providers.ssh import AccessDeniedError, CommandTimedOutError, Completed, Login, Target, UnreachableError
-from providers.ssh.session import through_sudo
+from providers.ssh.remote_command import SSH_FAILED, through_openssh
 from tools.checkout import ROOT
 from tools.errors import ToolError
 
 #: The login stays open for two idle seconds, for the commands that follow.
 _AS_MASTER = ("-oControlMaster=auto", "-oControlPersist=2", "-oConnectTimeout=10")
-_SSH_FAILED = 255
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -55,20 +54,25 @@ class Host:
                 message = f"a command on {self.name} took longer than {timeout_seconds:.0f} s"
                 raise CommandTimedOutError(message) from exc
         stdout, stderr = (one.decode(errors="replace") for one in (done.stdout, done.stderr))
-        if done.returncode == _SSH_FAILED:
+        if done.returncode == SSH_FAILED:
             raise UnreachableError(" ".join(stderr.split()))
         return Completed(exit_status=done.returncode, stdout=stdout, stderr=stderr)
 
     @contextmanager
-    def openssh(self, command: str | None, *, terminal: bool = False) -> Iterator[list[str]]:
-        """An `ssh` command line that runs a shell command as root, or opens a shell without one.
+    def openssh(
+        self, command: str | None, *, terminal: bool = False, umask: bool = True
+    ) -> Iterator[list[str]]:
+        """A command line that runs a bash command as root, or opens the login shell without one.
 
         It uses only the stack's login and the recorded host key, and is valid inside the block.
+        umask: false to keep the login's.
         """
-        if self.login.user != "root":
-            command = "sudo -n -i" if command is None else through_sudo(command)
         options = [*self.sharing, *self.login.openssh_options(ROOT), "-t" if terminal else "-T"]
-        yield ["ssh", *options, *self.login.destination, *([] if command is None else ["--", command])]
+        ssh, sudo = ["ssh", *options, *self.login.destination, "--"], self.login.user != "root"
+        if command is None:
+            yield [*ssh, *["sudo -n -i"] * sudo]
+        else:
+            yield through_openssh(ssh, command, sudo=sudo, umask=umask, terminal=terminal)
 
 
 def hosts(outputs: Outputs) -> dict[str, Host]:

@@ -63,7 +63,7 @@ class State:
 
     def restart_key(self, server: str) -> str:
         """Identifies the settings with which a server's Docker daemon was started."""
-        return str(self.all(":Command").get(f"{server}-settings", {}).get("stdout") or "").strip()
+        return script_answer(str(self.all(":Command").get(f"{server}-settings", {}).get("stdout") or ""))
 
     @property
     def switched_off(self) -> dict[str, Facts]:
@@ -213,3 +213,9 @@ def _monitoring(state: State) -> Facts:
         "server": running.prometheus_server(state.resources),
         **{"keepDays" if name == "time" else "keepGb": int(value) for name, value in limits},
     }
+
+
+def script_answer(stdout: str) -> str:
+    """The restart key or the UUID that ends a host script's output, without what the login has printed."""
+    found = re.search(r"([0-9a-f]{16}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})$", stdout.strip())
+    return found[0] if found else stdout.strip()

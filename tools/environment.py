@@ -9,6 +9,7 @@ import ipaddress
 import json
 import os
 import secrets
+import shutil
 import socket
 import subprocess
 from collections.abc import Mapping
@@ -23,6 +24,7 @@ from tools.checkout import (
     IS_OWN_PROGRAM,
     PASSPHRASE_FILE,
     PULUMI_HOME,
+    SOURCE,
     STATE,
     VENV,
     import_path,
@@ -35,6 +37,8 @@ OVERRIDE = "GALERA_SWARM_BACKEND"
 #: For a run that destroys a whole stack: an unreachable server need not leave the swarm gracefully. The
 #: program reads this variable in providers/swarm/leaving.py.
 TAKING_ALL_AWAY = {"GALERA_SWARM_SILENT": "gone"}
+#: Its `ssh` keeps what a server's login prints out of the Docker provider's connections.
+_SSH_WRAPPER = SOURCE / "providers" / "ssh" / "path"
 _PASSPHRASES = ("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE")
 _DOCKER_TLS = ("DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH")
 #: Pulumi's plugins fall back on these variables, which may point to another Docker daemon or to an SSH agent
@@ -53,7 +57,9 @@ _MISLEADING = (
 
 def engine_environment() -> dict[str, str]:
     """The variables that every Pulumi command needs, without a backend."""
-    path = os.pathsep.join([str(BIN), str(VENV / "bin"), os.environ.get("PATH", os.defpath)])
+    # Without a real `ssh`, ours would hide from setup that it is missing.
+    ours = [BIN, VENV / "bin", *[_SSH_WRAPPER] * bool(shutil.which("ssh"))]
+    path = os.pathsep.join([*map(str, ours), os.environ.get("PATH", os.defpath)])
     common = {
         **import_path(),
         **proxy_variables(os.environ),

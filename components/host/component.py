@@ -17,6 +17,8 @@ from components.host.scripts import (
     preparation_script,
     settings_for,
 )
+from providers.ssh.remote_command import command_line
+from settings.stored import script_answer
 
 DIAL_ERROR_LIMIT = 30
 """How often SSH may fail to answer before a host is given up; a rebooting server needs a minute or two."""
@@ -90,10 +92,9 @@ class Host(pulumi.ComponentResource):
             command=pulumi.Output.all(args.datacenter, args.instance_type).apply(
                 lambda place: _first_settings(args.plan, datacenter=place[0], instance_type=place[1])
             ),
-            # The command's arguments matter only at the first start. EngineSettings applies later changes.
-            opts=pulumi.ResourceOptions(parent=self, ignore_changes=["create"]),
+            opts=pulumi.ResourceOptions(parent=self),
         )
-        self.prepared = preparation.stdout.apply(str.strip)
+        self.prepared = preparation.stdout.apply(script_answer)
         self.register_outputs({"prepared": self.prepared})
 
 
@@ -142,7 +143,7 @@ class EngineSettings(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=self),
         )
         self.restart_key = pulumi.Output.all(command.stdout, args.restart_key).apply(
-            lambda known: str(known[1] or known[0]).strip()
+            lambda known: str(known[1] or script_answer(known[0])).strip()
         )
         self.register_outputs({"restart_key": self.restart_key})
 
@@ -265,7 +266,8 @@ def _facts(args: HostArgs) -> pulumi.Output[HostFacts]:
 def _shell(purpose: str, *arguments: str) -> str:
     """The remote command line, as the plugin's error messages show it: bash as root, its script on stdin."""
     words = " ".join(shlex.quote(word) for word in ("bash", "-s", "--", *arguments))
-    return f': galera-swarm {purpose}; [ "$(id -u)" -eq 0 ] || exec sudo -n {words}; exec {words}'
+    command = f': galera-swarm {purpose}; [ "$(id -u)" -eq 0 ] || exec sudo -n {words}; exec {words}'
+    return command_line(command, marks=False)
 
 
 def _first_settings(plan: HostPlan, *, datacenter: str, instance_type: str) -> str:
@@ -282,7 +284,11 @@ def _run(
     command: pulumi.Input[str],
     opts: pulumi.ResourceOptions,
 ) -> remote.Command:
-    """Run one script on one host. Its stderr is shown as progress, and its stdout is the result."""
+    """Run one script on one host. Its stderr is shown as progress, and its stdout ends with the result.
+
+    A deployed resource keeps its command line, since a change would run the script again. The preparation's
+    arguments matter only at the first start; EngineSettings applies later changes.
+    """
     return remote.Command(
         name,
         connection=connection,
@@ -291,5 +297,5 @@ def _run(
         triggers=[server_id],
         logging=remote.Logging.STDERR,
         add_previous_output_in_env=False,
-        opts=opts,
+        opts=pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(ignore_changes=["create"])),
     )

@@ -15,6 +15,7 @@ from providers.ssh import (
     AccessDeniedError,
     HostKeyChangedError,
     Login,
+    LoginError,
     Session,
     SshError,
     UnreachableError,
@@ -23,8 +24,10 @@ from providers.ssh import (
 )
 from providers.ssh.agent import DEFAULT_KEYS, is_known_host, needs_agent
 from providers.ssh.connection import offered_keys
+from providers.ssh.remote_command import START_UP_ADVICE
 from providers.ssh.tunnel import open_now
 from settings.model.existing import ExistingServer
+from settings.ssh_alias import alias_advice
 
 SUPPORTED_SYSTEMS = "use a server with Debian, Ubuntu, Rocky Linux, CentOS Stream or RHEL"
 _FACTS_SECONDS = 120.0
@@ -44,7 +47,6 @@ class Contact:
 
     login: the one that worked, with its host keys. arrival: the server's address of this connection.
     clock_offset: a lower bound, in seconds, on its clock's difference from this workstation's.
-    greets: its shell prints something before each command.
     limited_at: "[address]:port" of sshd, if the firewall rate-limits this workstation's connections.
     findings: problems of the login with OpenSSH.
     """
@@ -56,7 +58,6 @@ class Contact:
     arrival: str = ""
     clock_offset: float = 0.0
     forwards_tcp: bool = True
-    greets: bool = False
     limited_at: str = ""
     findings: Sequence[Finding] = ()
 
@@ -77,6 +78,21 @@ class Dialer:
 
     def enter(self, entry: ExistingServer, recorded: Login | None) -> tuple[Login, Session]:
         """Log in as the entry says. recorded: how that was done last time. Raises ContactError."""
+        try:
+            return self._enter(entry, recorded)
+        except ContactError as exc:
+            # A recorded address has worked without ~/.ssh/config.
+            if exc.finding.check != "login" or (
+                exc.is_unreachable and recorded and recorded.address == entry.host
+            ):
+                raise
+            fix = alias_advice(entry, is_unreachable=exc.is_unreachable)
+            if not fix:
+                raise
+            finding = replace(exc.finding, fix=fix if exc.is_unreachable else f"{exc.finding.fix}; {fix}")
+            raise ContactError(finding, is_unreachable=exc.is_unreachable) from exc
+
+    def _enter(self, entry: ExistingServer, recorded: Login | None) -> tuple[Login, Session]:
         login = Login(address=entry.host, port=entry.port, user=entry.user)
         if entry.jump:
             jump = Login(address=entry.jump.host, port=entry.jump.port, user=entry.jump.user)
@@ -183,6 +199,8 @@ def examine(name: str, login: Login, session: Session, script: str) -> Contact:
         hello = session.without_sudo().run('echo "hello $(date +%s) $SSH_CONNECTION"', timeout_seconds=30.0)
         answered = time.time()
         done = session.run("bash -s", stdin=script, timeout_seconds=_FACTS_SECONDS)
+    except LoginError as exc:
+        raise ContactError(_cannot_run(name, login, exc.reason)) from exc
     except SshError as exc:
         raise ContactError(Finding(name, "login", str(exc), "run this again"), is_unreachable=True) from exc
     facts, words = Facts.parse(done.stdout), Facts.parse(hello.stdout).one("hello").split()
@@ -196,7 +214,6 @@ def examine(name: str, login: Login, session: Session, script: str) -> Contact:
         facts=facts,
         arrival=words[3] if len(words) > 3 else "",
         clock_offset=max(clock - answered, asked - clock - 1, 0.0),
-        greets=not hello.stdout.startswith("hello "),
         limited_at=f"[{words[3]}]:{words[4]}" if len(words) > 4 and facts.is_counting(words[1]) else "",
         forwards_tcp=_forwards(session, int(words[4]) if len(words) > 4 else login.port),
     )
@@ -208,7 +225,8 @@ def _cannot_run(name: str, login: Login, reason: str) -> Finding:
     if login.user != "root" and "sudo" in reason:
         fix = f"install sudo, and write `{login.user} ALL=(ALL) NOPASSWD: ALL` to /etc/sudoers.d/{login.user}"
         return Finding(name, "sudo", f"{login} cannot use sudo without a password ({reason})", fix)
-    return Finding(name, "OS", f"{login} cannot run bash as root ({reason})", SUPPORTED_SYSTEMS)
+    fix = f"{SUPPORTED_SYSTEMS}, and {START_UP_ADVICE}"
+    return Finding(name, "OS", f"{login} cannot run bash as root ({reason})", fix)
 
 
 def _forwards(session: Session, ssh_port: int) -> bool:

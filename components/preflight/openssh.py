@@ -7,6 +7,7 @@ from pathlib import Path
 from components.preflight.contact import Contact
 from components.preflight.finding import Finding
 from providers.ssh import Login
+from providers.ssh.remote_command import through_openssh
 
 _SECONDS = 60
 _FIXES = {
@@ -33,7 +34,7 @@ def tried_with_openssh(server: Contact, root: Path, *, is_new: bool) -> Contact:
 
 
 def _failure(login: Login, root: Path) -> str:
-    command = ["ssh", *login.openssh_options(root), "-T", *login.destination, "true"]
+    command = through_openssh(["ssh", *login.openssh_options(root), "-T", *login.destination], "true")
     try:
         done = subprocess.run(command, input=b"", capture_output=True, timeout=_SECONDS, check=False)
     except (OSError, subprocess.TimeoutExpired) as exc:

@@ -37,9 +37,6 @@ def system(server: Contact, *, is_new: bool) -> Iterator[Finding]:
     if not server.forwards_tcp:
         fix = "set AllowTcpForwarding in sshd_config, and do not restrict the key in authorized_keys"
         yield Finding(name, "login", "its SSH daemon forbids TCP forwarding, which SQL checks need", fix)
-    if server.greets:
-        problem = "its shell prints text before each command, which corrupts Docker's protocol over SSH"
-        yield Finding(name, "login", problem, f"let ~{server.login.user}/.bashrc print only on a terminal")
     fix = "enable time synchronization on both, for example with `timedatectl set-ntp true`"
     if server.clock_offset > CLOCK_WARNING:
         problem = f"its clock differs from this workstation's by {server.clock_offset:.0f} s"

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 from urllib.parse import urlsplit
 
+from providers.ssh.remote_command import through_openssh
 from tools.checkout import ROOT
 
 #: For each resource type, the arguments that print the ID of a named object.
@@ -70,7 +71,13 @@ def _inspected(
 def _run(command: list[str]) -> subprocess.CompletedProcess[str] | None:
     try:
         return subprocess.run(
-            command, cwd=ROOT, capture_output=True, text=True, timeout=_TIMEOUT_SECONDS, check=False
+            command,
+            cwd=ROOT,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=_TIMEOUT_SECONDS,
+            check=False,
         )
     except (OSError, subprocess.TimeoutExpired):
         return None
@@ -88,4 +95,4 @@ def inspect_command(words: tuple[str, ...], provider_inputs: Mapping[str, Any]) 
         options = json.loads(options)
     port = ["-p", str(address.port)] if address.port else []
     login = f"{address.username}@{address.hostname}" if address.username else str(address.hostname)
-    return ["ssh", *map(str, options), *port, login, shlex.join(["docker", *words])]
+    return through_openssh(["ssh", *map(str, options), *port, login], shlex.join(["docker", *words]))

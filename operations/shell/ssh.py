@@ -10,13 +10,13 @@ from operations.errors import OperationError
 
 
 def run_ssh(outputs: Outputs, name: str, words: Sequence[str]) -> int:
-    """Returns the exit status of `ssh`. As with `ssh`, the server's shell interprets the joined words."""
+    """Returns the exit status of `ssh`. The server's bash interprets the joined words."""
     servers = hosts(outputs)
     host = servers.get(name) or next((one for one in servers.values() if name in one.members), None)
     if host is None:
         message = f"the stack has no server {name}; its servers are {', '.join(servers)}"
         raise OperationError(message)
-    with host.openssh(" ".join(words) if words else None, terminal=is_interactive()) as command:
+    with host.openssh(" ".join(words) if words else None, terminal=is_interactive(), umask=False) as command:
         return subprocess.run(command, check=False).returncode
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, TypeAlias
 
 from providers.ssh.login import Login, identity_option
+from providers.ssh.remote_command import through_openssh
 
 #: An entry in the form of the output `access.hosts`. `owner` is the stack's first name, and names its lock.
 Server: TypeAlias = Mapping[str, Any]
@@ -45,7 +46,6 @@ def ssh_command(
     server: Server, command: Sequence[str], other_keys: Sequence[str] | None, root: Path
 ) -> list[str]:
     """Runs `command` as root. With `other_keys`, these, the agent's and the default keys replace its own."""
-    remote = shlex.join([*(["sudo", "-n"] if server.get("user", "root") != "root" else []), *command])
     login = Login.from_output(server)
     if other_keys is not None:
         jump = login.jump and replace(login.jump, key_file=None)
@@ -56,4 +56,5 @@ def ssh_command(
         return ["ConnectTimeout=8", *first_contact, *(identity_option(one, root) for one in other_keys or ())]
 
     *user, address = login.destination
-    return ["ssh", *login.openssh_options(root, overrides), *user, "-T", "--", address, remote]
+    ssh = ["ssh", *login.openssh_options(root, overrides), *user, "-T", "--", address]
+    return through_openssh(ssh, shlex.join(command), sudo=login.user != "root")

@@ -10,6 +10,7 @@ from providers.ssh.errors import (
     CommandTimedOutError,
     ConnectionLostError,
     HostKeyChangedError,
+    LoginError,
     SshError,
     UnreachableError,
 )

@@ -28,6 +28,17 @@ class ConnectionLostError(SshError):
     """The session was interrupted during a command."""
 
 
+class LoginError(SshError):
+    """The login was accepted, but ended without running the command.
+
+    reason: its exit status and what it printed.
+    """
+
+    def __init__(self, message: str, reason: str = "") -> None:
+        super().__init__(message)
+        self.reason = reason
+
+
 class CommandFailedError(SshError):
     """A command that had to succeed did not."""
 

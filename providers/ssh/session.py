@@ -1,26 +1,29 @@
 """One SSH session to a server: commands with their input and output, and channels to its local ports."""
 
-import shlex
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from dataclasses import dataclass
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from providers.ssh.errors import (
     CommandFailedError,
     CommandTimedOutError,
     ConnectionLostError,
+    LoginError,
     SshError,
     UnreachableError,
 )
+from providers.ssh.remote_command import START_UP_ADVICE, STDERR_MARK, STDOUT_MARK, command_line, not_run
 
 if TYPE_CHECKING:
     import paramiko
 
 #: Seconds within which a server must open a channel.
 CHANNEL_TIMEOUT_SECONDS = 15.0
+#: Seconds within which the login must start a command that has no timeout of its own.
+_START_SECONDS = 60.0
 _CHUNK = 65536
 
 
@@ -67,16 +70,17 @@ class Session:
     def run(
         self, command: str, *, stdin: str | None = None, timeout_seconds: float, close_stdin: bool = True
     ) -> Completed:
-        """Run a command in the server's shell and wait for it to finish.
+        """Run a command in bash and wait for it to finish.
 
         Pass secrets in `stdin`: the command is visible in the server's process list. Leave stdin open for
             commands that treat EOF as a hang-up.
-        Raises CommandTimedOutError after `timeout_seconds`, ConnectionLostError if the session breaks.
+        Raises CommandTimedOutError after `timeout_seconds`, ConnectionLostError if the session breaks, and
+        LoginError.
         """
         deadline = time.monotonic() + timeout_seconds
-        channel = self.open_command(command)
+        channel, _ = self._start(command, timeout_seconds, has_input=bool(stdin) or not close_stdin)
         try:
-            return _drain(channel, stdin, deadline, close_stdin=close_stdin)
+            return _drain(channel, stdin, deadline, close_stdin=close_stdin and bool(stdin))
         except TimeoutError as exc:
             message = (
                 f"a command on {self.name} took longer than {timeout_seconds:.0f} s: {_abbreviate(command)}"
@@ -129,7 +133,7 @@ class Session:
 
         Raises SshError unless its first line is `ready` and arrives within `timeout_seconds`.
         """
-        channel = self.open_command(command)
+        channel, _ = self._start(command, timeout_seconds)
         try:
             channel.settimeout(timeout_seconds)
             line = b""
@@ -158,21 +162,57 @@ class Session:
         self._transport.close()
 
     def open_command(self, command: str) -> "paramiko.Channel":
-        """A byte stream to a command's stdin and stdout. Raises ConnectionLostError."""
+        """A byte stream to a command's stdin and stdout. Raises SshError."""
+        return self._start(command, _START_SECONDS)[0]
+
+    def greeting(self) -> str:
+        """What the login prints on stdout before a command. Raises SshError."""
+        channel, text = self.without_sudo()._start("true", _START_SECONDS, has_input=False)
+        channel.close()
+        return text.decode(errors="replace")
+
+    def _start(
+        self, command: str, seconds: float, *, has_input: bool = True
+    ) -> tuple["paramiko.Channel", bytes]:
+        """The channel of a command that has begun, and what the login has printed before."""
         from paramiko import SSHException
 
-        try:
-            channel = self._transport.open_session(timeout=CHANNEL_TIMEOUT_SECONDS)
-            channel.exec_command(through_sudo(command) if self._sudo else command)
-        except (SSHException, EOFError, OSError) as exc:
-            message = f"the SSH session to {self.name} was interrupted before: {_abbreviate(command)}"
-            raise ConnectionLostError(message) from exc
-        return channel
+        with ExitStack() as on_failure:
+            try:
+                channel = self._transport.open_session(timeout=CHANNEL_TIMEOUT_SECONDS)
+                on_failure.callback(channel.close)
+                channel.exec_command(command_line(command, sudo=self._sudo))
+                if not has_input:
+                    channel.shutdown_write()
+                greeting = _await_mark(channel, time.monotonic() + seconds, self.name)
+            except TimeoutError as exc:
+                message = (
+                    f"a command on {self.name} took longer than {seconds:.0f} s: {_abbreviate(command)};"
+                    f" it has not started, so if the server is responsive, {START_UP_ADVICE}"
+                )
+                raise CommandTimedOutError(message) from exc
+            except (SSHException, EOFError, OSError) as exc:
+                message = f"the SSH session to {self.name} was interrupted before: {_abbreviate(command)}"
+                raise ConnectionLostError(message) from exc
+            on_failure.pop_all()
+        return channel, greeting
 
 
-def through_sudo(command: str) -> str:
-    """Wraps a shell command to run as root, and to fail instead of prompting for a password."""
-    return f"sudo -n -H bash -c {shlex.quote(command)}"
+def _await_mark(channel: "paramiko.Channel", deadline: float, server: str) -> bytes:
+    """Read up to the mark and no further, since the rest is the caller's. Returns what has preceded it."""
+    before = bytearray()
+    while not before.endswith(STDOUT_MARK):
+        if (left := deadline - time.monotonic()) <= 0:
+            raise TimeoutError
+        channel.settimeout(left)
+        if not (byte := channel.recv(1)):
+            done = _drain(channel, None, deadline, close_stdin=False)
+            reason = replace(done, stderr=f"{before.decode(errors='replace')} {done.stderr}").reason()
+            message = f"on {server}, {not_run(reason)}"
+            raise LoginError(message, reason)
+        before += byte
+    channel.settimeout(None)
+    return bytes(before).removesuffix(STDOUT_MARK)
 
 
 def _drain(
@@ -202,7 +242,7 @@ def _drain(
     return Completed(
         exit_status=channel.exit_status,
         stdout=b"".join(output).decode(errors="replace"),
-        stderr=b"".join(errors).decode(errors="replace"),
+        stderr=b"".join(errors).split(STDERR_MARK, 1)[-1].decode(errors="replace"),
     )
 
 

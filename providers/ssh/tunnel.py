@@ -19,6 +19,7 @@ from pathlib import Path
 
 from providers.ssh.errors import SshError
 from providers.ssh.local_end import pump
+from providers.ssh.remote_command import through_openssh
 
 #: Runs `ssh` in the project ($0) with a shared connection ($1), which ends a minute after its last channel.
 #: The path is relative, since a socket's is limited to about 100 bytes. While there is no connection, one
@@ -68,7 +69,8 @@ def open_tunnel(command: Sequence[str]) -> socket.socket:
 
 def open_now(path: str, root: Path) -> str | None:
     """`Login.tunnel` of the server whose shared connection is still open at `path`. It opens no other."""
-    command = ["ssh", "-F/dev/null", "-oProxyCommand=false", "-S", path, "server", "echo $SSH_CONNECTION"]
+    ssh = ["ssh", "-F/dev/null", "-oProxyCommand=false", "-S", path, "server"]
+    command = through_openssh(ssh, "echo $SSH_CONNECTION")
     with suppress(OSError, subprocess.SubprocessError, ValueError):
         if (root / path).is_socket():
             *_, address, port = subprocess.check_output(

@@ -6,11 +6,12 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
+from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, ReadResult, UpdateResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.ssh import Session, SshError, SshInputs
-from providers.stateless import StatelessProvider, gone, whole, without_provider
+from providers.ssh.docker_transport import greeting_problem
+from providers.stateless import StatelessProvider, gone, holds_unknown, whole, without_provider
 from providers.swarm.docker_view import LocalSwarm, docker_swarm
 from providers.swarm.election import must_when_led
 from providers.swarm.errors import SwarmError
@@ -54,6 +55,12 @@ class SwarmInitProvider(StatelessProvider):
     COMPARED: ClassVar = all_but(
         INPUTS, "data_path_port", "address_pool", "address_pool_mask", "keep_certificates"
     )
+
+    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+        """Refuse a login that the Docker provider, which starts after this resource, could not use."""
+        ssh = news.get("ssh")
+        problem = greeting_problem(ssh) if ssh and not holds_unknown(ssh) else ""
+        return CheckResult(news, [CheckFailure("", problem)] * bool(problem))
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         """Create the swarm, or adopt the one on the first server or on another manager.

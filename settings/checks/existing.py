@@ -13,6 +13,7 @@ from settings.checks import names
 from settings.checks.check import Check, Context
 from settings.model.existing import ExistingServer
 from settings.problems import Problem, show
+from settings.ssh_alias import alias_advice
 
 #: The keys of `servers` that are not about an order.
 _STILL_USED = frozenset({"existing", "domain", "datacenter", "protect"})
@@ -43,7 +44,8 @@ def _faults(server: ExistingServer, root: Path) -> Iterator[tuple[str, str]]:
     if server.name and (fault := names.label_fault(server.name)):
         yield "name", fault
     if server.host and not names.is_host(server.host):
-        yield "host", "must be an IP address or a DNS name; user and port have keys of their own"
+        text = "must be an IP address or a DNS name; user and port have keys of their own"
+        yield "host", _or_alias(text, server)
     if not _USER.fullmatch(server.user):
         yield "user", "must be a user name"
     if server.key_file is not None and not _is_file(root, server.key_file):
@@ -52,13 +54,19 @@ def _faults(server: ExistingServer, root: Path) -> Iterator[tuple[str, str]]:
     if server.jump_host is not None and not (
         jump and names.is_host(jump.host) and _USER.fullmatch(jump.user) and 0 < jump.port < 65536
     ):
-        yield "jumpHost", "must be one host as [user@]host[:port], such as ops@bastion.example.com"
+        text = "must be one host as [user@]host[:port], such as ops@bastion.example.com"
+        yield "jumpHost", _or_alias(text, server)
     if server.host_key is not None and server.pinned_host_key is None:
         yield "hostKey", "must be a public key as `ssh-keyscan` prints it, such as ssh-ed25519 AAAA…"
     if server.private_ip is not None and not _is_unicast(server.private_ip):
         yield "privateIp", "must be the IPv4 address at which the other servers reach it, such as 10.0.0.11"
     if server.data_disk is not None and not _DEVICE.fullmatch(server.data_disk):
         yield "dataDisk", "must be the path of a disk, such as /dev/sdb"
+
+
+def _or_alias(text: str, server: ExistingServer) -> str:
+    """An alias need not be a valid DNS name."""
+    return "; ".join(filter(None, [text, alias_advice(server, is_unreachable=True)]))
 
 
 def _is_file(root: Path, given: str) -> bool:

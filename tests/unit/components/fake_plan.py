@@ -4,6 +4,7 @@ import base64
 from collections.abc import Mapping
 from functools import cache
 from typing import Any, Literal, Protocol
+from unittest import mock
 
 import dill
 from pulumi.dynamic import DiffResult, ResourceProvider
@@ -11,6 +12,9 @@ from pulumi.dynamic import DiffResult, ResourceProvider
 from tests.unit.components.fake_wire import opened
 
 Operation = Literal["create", "same", "update", "replace"]
+
+# The only `check` that logs in to a server. Not in a fixture, since this engine also runs in subprocesses.
+mock.patch("providers.swarm.init_provider.greeting_problem", return_value="").start()
 
 
 class RefusedError(Exception):

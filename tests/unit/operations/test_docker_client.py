@@ -9,6 +9,7 @@ import pytest
 from client.stack import DeployedStack
 from commands.main import main
 from operations.shell.compose_secrets import secrets_of
+from tests.unit.providers.ssh.fake_sshd import STARTED
 
 OUTPUTS = {
     "access": {
@@ -25,16 +26,20 @@ OUTPUTS = {
 #: A file `NAME.down` holds the exit status of every command on that server.
 FAKE_SSH = r"""#!/bin/bash
 cd "${0%/*}"; echo "$*" >>commands
-server=${@: -3:1}; read -ra words <<<"${@: -1}"
+server=${@: -3:1}; line=${@: -1}; read -ra words <<<"${line%?}"
+STARTED
 [ ! -e "$server.down" ] || { echo "it is down" >&2; exit "$(cat "$server.down")"; }
 case ${words[*]} in
 *dial-stdio*) echo "$server got $(wc -c)" ;;
+*APIVersion*) cat api ;;
 *"secret ls"*) ls secrets ;;
 *"secret create"*) cat >"secrets/${words[-2]}" ;;
 esac
-"""
+""".replace("STARTED", STARTED)
 FAKE_CLIENT = f"""#!{sys.executable} -S
 import json, os, socket, sys
+if sys.argv[1:] == ["--version"]:
+    sys.exit(print(f"Docker version {{os.environ['RELEASE']}}, build 1"))
 connections = [socket.socket(socket.AF_UNIX) for _ in range(2)]
 for one in connections:
     one.connect(os.environ["DOCKER_HOST"].removeprefix("unix://"))
@@ -55,6 +60,7 @@ def run(monkeypatch, tmp_path, capfd):
         (tmp_path / name).write_text(text)
         (tmp_path / name).chmod(0o755)
     (tmp_path / "secrets").mkdir()
+    (tmp_path / "api").write_text("1.45\n")
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
     masked = OUTPUTS | {"databaseUserPasswords": "[secret]", "databaseRootPassword": "[secret]"}
     monkeypatch.setattr(

@@ -14,6 +14,7 @@ from operations.shell.logs import parse_since
 from operations.shell.sql import run_sql
 from operations.shell.ssh import run_ssh
 from tests.unit.operations.fake_galera import OUTPUTS, FakeServer, completed
+from tests.unit.providers.ssh.fake_sshd import STARTED
 
 SYNCED = "wsrep_local_state_comment=Synced\nwsrep_cluster_status=Primary\n"
 
@@ -23,10 +24,10 @@ def fake_ssh(tmp_path, monkeypatch):
     """An `ssh` that records its arguments and its stdin, and answers the query of a member from a file."""
     program = tmp_path / "ssh"
     program.write_text(
-        f"""#!/bin/sh
-        cd {tmp_path}
-        case $* in *'bash -s') echo "$*" >query; cat answer || exit 255; exit ;; esac
-        echo "$*" >arguments; cat >stdin; exit 5"""
+        f"""#!/bin/bash
+        cd {tmp_path}; {STARTED}
+        case $* in *"bash -s'") echo "$*" >query; cat answer || exit 255; exit ;; esac
+        printf %b "$*" >arguments; cat >stdin; exit 5"""
     )
     program.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
@@ -70,7 +71,9 @@ def test_a_dropped_connection_does_not_hide_the_writer(reach, fake_ssh):
 
 def test_the_shared_login_is_out_of_reach_of_ctrl_c(reach, fake_ssh):
     reach(None)
-    (fake_ssh / "ssh").write_text(f"#!{sys.executable}\nimport os; print(os.getpgrp())")
+    (fake_ssh / "ssh").write_text(
+        f"#!/bin/sh\n{STARTED}; {sys.executable} -c 'import os; print(os.getpgrp())'"
+    )
     assert int(hosts(OUTPUTS)["db-1"].run("true", stdin="", timeout_seconds=60).stdout) != os.getpgrp()
 
 

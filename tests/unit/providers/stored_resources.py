@@ -36,7 +36,8 @@ def declared(declare: Callable[[], Resource]) -> tuple[ResourceProvider, dict[st
 def checked(name: str, before: dict[str, Any]) -> tuple[ResourceProvider, dict[str, Any]]:
     """Return the provider, and the inputs that its `check` returns for the old inputs `before`."""
     provider, inputs = declared(RESOURCES[name][0])
-    result = provider.check(dict(before), inputs)
+    with mock.patch("providers.swarm.init_provider.greeting_problem", return_value=""):  # it would log in
+        result = provider.check(dict(before), inputs)
     assert not result.failures, [failure.reason for failure in result.failures]
     return provider, result.inputs
 

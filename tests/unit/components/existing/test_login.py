@@ -16,7 +16,7 @@ from components.preflight.contact import ContactError, Dialer, examine
 from components.preflight.openssh import tried_with_openssh
 from components.preflight.rules import host_keys
 from operations.deploy import ssh_agent
-from providers.ssh import Completed, Login, Session, Target, connect
+from providers.ssh import Login, Target, connect
 from providers.ssh.key_server import serve_keys
 from settings.model.existing import ExistingServer
 from tests.e2e.stack import await_condition
@@ -251,10 +251,14 @@ def test_a_key_that_only_paramiko_takes_is_a_problem(home: Path, mode: int, fixe
     assert [one.fix for one in server.findings if not one.is_warning and "db.pem" in one.problem] == fixes
 
 
-def test_an_image_that_forbids_root_names_its_user() -> None:
-    output = 'Please login as the user "ubuntu" rather than the user "root".\n'
-    session = mock.Mock(spec=Session)
-    session.without_sudo.return_value = session
-    session.run.return_value = Completed(exit_status=142, stdout=output, stderr="")
-    with pytest.raises(ContactError, match=r"root@db is not allowed to log in\. Fix: set user: ubuntu\.$"):
-        examine("db-1", Login(address="db"), session, "")
+def test_an_image_that_forbids_root_names_its_user(home: Path) -> None:
+    forced = home / "forced"
+    forced.write_text("""#!/bin/sh\necho 'Please login as the user "ubuntu" rather than "root".'; exit 142""")
+    forced.chmod(0o755)
+    with running(FakeSshd(shell=str(forced))) as sshd:
+        target = Target(host="127.0.0.1", port=sshd.port, private_key=sshd.client_key)
+        with (
+            connect(target, deadline_seconds=20) as session,
+            pytest.raises(ContactError, match=r"root@db is not allowed to log in\. Fix: set user: ubuntu\.$"),
+        ):
+            examine("db-1", Login(address="db"), session, "")

@@ -158,11 +158,6 @@ def test_sound_servers(servers: FakeServers, facts: dict[str, Any], changes: dic
     assert surveyed(changes).findings == []
 
 
-def test_a_shell_that_greets_is_a_problem(servers: FakeServers) -> None:
-    servers[FIRST].contact = {"greets": True}
-    assert "let ~root/.bashrc print only on a terminal" in str(surveyed().problems[0])
-
-
 def test_ordered_servers_get_the_checks_of_a_running_stack(
     servers: FakeServers, monkeypatch: pytest.MonkeyPatch
 ) -> None:

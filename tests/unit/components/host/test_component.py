@@ -105,7 +105,7 @@ def test_a_host_is_one_command_and_its_answer_is_the_preparation(engine: FakeEng
 def test_the_command_line_is_short_and_carries_only_the_first_settings(engine: FakeEngine) -> None:
     declare(lambda: Host("galera-1", host_args()).prepared)
     line = engine.seen["galera-1-preparation"]["create"]
-    text = line[line.index("{") : line.index("}'") + 1]
+    text = line[line.index("{") : line.index("}\\x27") + 1]
     assert json.loads(text)["registry-mirrors"] == ["http://10.0.0.2:5000"]
     assert len(line) < 1500
     assert "main() {" in engine.seen["galera-1-preparation"]["stdin"]

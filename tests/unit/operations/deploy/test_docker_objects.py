@@ -6,8 +6,10 @@ from typing import Any
 import pytest
 
 from operations.deploy import docker_objects
+from providers.ssh.remote_command import through_openssh
 
 SERVICE = "docker:index/service:Service"
+REMOTE = "docker service inspect 'it'\"'\"'s'"
 
 
 @pytest.mark.parametrize(
@@ -20,11 +22,11 @@ SERVICE = "docker:index/service:Service"
         ),
         (
             {"host": "ssh://root@10.0.0.1:2222", "sshOpts": ["-i", "key"]},
-            ["ssh", "-i", "key", "-p", "2222", "root@10.0.0.1", "docker service inspect 'it'\"'\"'s'"],
+            through_openssh(["ssh", "-i", "key", "-p", "2222", "root@10.0.0.1"], REMOTE),
         ),
         (
             {"host": "ssh://10.0.0.1", "sshOpts": '["-o", "A=b"]'},
-            ["ssh", "-o", "A=b", "10.0.0.1", "docker service inspect 'it'\"'\"'s'"],
+            through_openssh(["ssh", "-o", "A=b", "10.0.0.1"], REMOTE),
         ),
     ],
 )

@@ -11,6 +11,11 @@ import paramiko
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
+from providers.ssh.remote_command import STDERR_MARK, STDOUT_MARK
+
+#: With this line, a script that replaces `ssh` shows that the command has started on the server.
+STARTED = f"printf '{STDOUT_MARK.decode()}'; printf '{STDERR_MARK.decode()}' >&2"
+
 
 def ed25519_text() -> str:
     """A fresh private key as OpenSSH writes it."""
@@ -43,6 +48,7 @@ class FakeSshd:
     host_keys: list[paramiko.PKey] = field(default_factory=lambda: [key_of(ed25519_text())])
     port: int = 0
     user: str = "root"
+    shell: str = "/bin/sh"
     denials: int = 0
     """How many logins are refused before keys are in place."""
     transports: list[paramiko.Transport] = field(default_factory=list)
@@ -104,7 +110,8 @@ class _Handler(paramiko.ServerInterface):
         return paramiko.OPEN_SUCCEEDED
 
     def check_channel_exec_request(self, channel: paramiko.Channel, command: bytes) -> bool:
-        threading.Thread(target=_execute, args=(channel, command.decode()), daemon=True).start()
+        words = [self._sshd.shell, "-c", command.decode()]
+        threading.Thread(target=_execute, args=(channel, words), daemon=True).start()
         return True
 
     def check_channel_direct_tcpip_request(
@@ -129,11 +136,11 @@ class _Handler(paramiko.ServerInterface):
         target.close()
 
 
-def _execute(channel: paramiko.Channel, command: str) -> None:
+def _execute(channel: paramiko.Channel, words: list[str]) -> None:
     # A round trip ensures that the client has our reply to its request before the command can finish.
     channel.get_transport().global_request("ping", wait=True)
     process = subprocess.Popen(
-        ["/bin/sh", "-c", command],
+        words,
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
