@@ -5,6 +5,7 @@ connections are relayed through the stack's login, with the recorded host key.
 """
 
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -27,6 +28,8 @@ _REDIRECTING = ("DOCKER_CONTEXT", "DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CER
 _DEPLOYING = {("stack", "deploy"), ("stack", "up")}
 _READING_COMPOSE = {*_DEPLOYING, ("stack", "config")}
 _MANAGER_SECONDS = 40
+#: Docker's clients 29.0 to 29.2 do not negotiate below this API version, but obey DOCKER_API_VERSION.
+_LOWEST_NEGOTIATED = (1, 44)
 
 
 def run_docker(stack: DeployedStack, words: Sequence[str]) -> int:
@@ -43,6 +46,7 @@ def run_docker(stack: DeployedStack, words: Sequence[str]) -> int:
         if not _DEPLOYING.isdisjoint(pairwise(words)):
             warn_of_compose_files(words, environment, stack, manager, [*hosts(outputs)])
             create_missing(manager, secrets)
+        environment = _api_version(manager) | environment
         with manager.openssh("docker system dial-stdio") as relay:
             return _run_client(words, environment, relay)
 
@@ -70,6 +74,21 @@ def _problem_of(host: Host) -> str:
     except SshError as exc:
         return str(exc) or "SSH failed"
     return "" if done.ok else " ".join(done.stderr.split()) or "Docker does not answer"
+
+
+def _api_version(manager: Host) -> dict[str, str]:
+    """The variable that pins a client of release 29 or later to an old manager's API."""
+    query = "docker version --format '{{.Server.APIVersion}}'"
+    server = manager.run(query, stdin="", timeout_seconds=_MANAGER_SECONDS).stdout.strip()
+    if not () < _numbers(server) < _LOWEST_NEGOTIATED:
+        return {}
+    client = subprocess.run(["docker", "--version"], capture_output=True, text=True, check=False).stdout
+    return {"DOCKER_API_VERSION": server} if _numbers(client) >= (29,) else {}
+
+
+def _numbers(text: str) -> tuple[int, ...]:
+    found = re.search(r"(\d+)\.(\d+)", text)
+    return tuple(map(int, found.groups())) if found else ()
 
 
 def _run_client(words: Sequence[str], environment: dict[str, str], relay: Sequence[str]) -> int:

@@ -85,6 +85,26 @@ def test_the_client_runs_in_the_users_directory_against_the_manager_only(run, mo
     assert list((tmp_path / "secrets").iterdir()) == []
 
 
+@pytest.mark.parametrize(
+    ("client", "api", "given", "pinned"),
+    [
+        ("29.1.3", "1.41", None, "1.41"),
+        ("29.1.3", "1.41", "1.40", "1.40"),
+        ("29.1.3", "1.44", None, None),
+        ("20.10.24+dfsg1", "1.43", None, None),
+    ],
+)
+def test_a_client_that_would_refuse_the_servers_api_is_pinned_to_it(
+    run, monkeypatch, tmp_path, client, api, given, pinned
+):
+    (tmp_path / "api").write_text(f"{api}\n")
+    monkeypatch.setenv("RELEASE", client)
+    monkeypatch.delenv("DOCKER_API_VERSION", raising=False)
+    if given:
+        monkeypatch.setenv("DOCKER_API_VERSION", given)
+    assert run("ps")["env"].get("DOCKER_API_VERSION") == pinned
+
+
 @pytest.mark.parametrize("status", ["255", "1"], ids=["unreachable", "without a leader"])
 def test_the_next_manager_is_used_with_its_own_host_key_and_sudo(run, tmp_path, capfd, status):
     (tmp_path / "db-1.down").write_text(status)
