@@ -69,8 +69,11 @@ def assess(report: Report) -> Assessment:
         *_stopped_services(failures),
     ]
     if causes and (results := "; ".join(consequences(report, rest, failures))):
-        line = f"As a result{f' of problems 1 to {len(causes)}' * (len(causes) > 1)}: {results}."
-        causes[-1] = replace(causes[-1], details=[line, *causes[-1].details])
+        if len(causes) == 1:
+            details = [f"As a result: {results}.", *causes[0].details]
+        else:
+            details = [*causes[-1].details, f"As a result of problems 1 to {len(causes)}: {results}."]
+        causes[-1] = replace(causes[-1], details=details)
     others = {name: texts for name, texts in stack_faults(rest.now).items() if name != "servers"}
     texts = list(paragraphs(rest, others))
     problems = [
