@@ -131,12 +131,20 @@ def _warnings(rows: Sequence[AgentNow]) -> list[str]:
     return [*first, *(f"{_title(one)}: {printable(one.trouble)}" for one in troubled)]
 
 
+def _awaits_takeover(rows: Sequence[AgentNow]) -> bool:
+    """Only the agent that archives the log reports on it."""
+    failing = [health for health in summary(rows) if health.state in ("late", "failed")]
+    reported = [health for row in rows for health in row.health]
+    return [(health.what, health in reported) for health in failing] == [("log", False)]
+
+
 VIEW = View(
     name="backup",
     title="backups",
     brief=_brief,
     warnings=_warnings,
     needs_database=True,
+    awaits_takeover=_awaits_takeover,
     places=agents,
     ask=_ask,
     silent=lambda server, _: AgentNow(server=server, fault="unreachable"),

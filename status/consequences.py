@@ -83,7 +83,8 @@ def without(report: Report, failures: Failures) -> Report:
         if failures.has_lost_quorum or (is_out and view.needs_database):
             return ()
         stopped = {at for at, one in view.places(outputs).items() if view.service(one) in failures.services}
-        return tuple(row for row in rows if row.server not in {*failures.servers, *stopped})
+        kept = tuple(row for row in rows if row.server not in {*failures.servers, *stopped})
+        return () if len(kept) < len(rows) and view.awaits_takeover(kept) else kept
 
     is_blind = is_out or failures.servers or outputs.get("checks", {}).get("service") in failures.services
     is_unlisted = not now.services and not (failures.servers or now.lacks_leader)

@@ -83,9 +83,9 @@ def _service_rows(report: Report, rest: Report) -> Iterator[_Row]:
     yield from _comparison(report)
     if short := lacking(now):
         yield "containers", _DEGRADED, f"{len(short)} of {len(now.services)} services lack some"
-    elif now.services:
+    elif now.services and not now.silent:  # the swarm still counts the containers of a dead server
         counts = [str(one.get("Replicas", "")).partition(" ")[0].partition("/") for one in now.services]
-        running = sum(count == wanted for count, _, wanted in counts)
+        running = sum(int(count or 0) >= int(wanted or 0) for count, _, wanted in counts)
         yield (
             "containers",
             _OK if running == len(counts) else _WARNING,

@@ -64,6 +64,7 @@ VIEW = View(
     name="replication",
     title="replication",
     brief=_brief,
+    awaits_takeover=lambda rows: all(row.state == "idle" for row in rows),
     warnings=_warnings,
     places=lambda outputs: {
         one["server"]: one["service"] for one in outputs.get("replication", {}).get("agents", ())

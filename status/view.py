@@ -21,6 +21,7 @@ class View:
     table: renders all rows. fails: whether they make the stack unhealthy (`status` exits with 2).
     title, brief: its name and its one line in a terminal. warnings: what needs a look although it
     does not fail. needs_database: it fails whenever no member serves. service: the swarm service at a place.
+    awaits_takeover: whether the rows fail only because none of them does the work that one server does.
     as_json: the rows in `status --json`; the format is documented and must stay compatible.
     tls_endpoints: pairs of a server and an endpoint there that presents a certificate from the stack's CA."""
 
@@ -34,6 +35,7 @@ class View:
     brief: Callable[[Outputs, Sequence[Any]], str]
     warnings: Callable[[Sequence[Any]], Sequence[str]] = lambda _: ()
     needs_database: bool = False
+    awaits_takeover: Callable[[Sequence[Any]], bool] = lambda _: False
     service: Callable[[Any], str] = str
     as_json: Callable[[Sequence[Any]], object] | None = None
     tls_endpoints: Callable[[Outputs], Iterable[tuple[str, TlsEndpoint]]] = lambda _: ()

@@ -175,7 +175,9 @@ class FakeCluster:
         alive = self.size - len(self.dead)
         has_quorum = 2 * alive > self.size
         trouble = "" if self.backups == "good" else "the repository does not answer"
-        health = [backup.Health(what=what, at=AT, state="good") for what in ("proof", "log")]
+        health = [
+            backup.Health(what=what, at=AT, state="good") for what in ("proof", "log")[: 1 + (number == 1)]
+        ]
         health.append(backup.Health(what="backup", at=AT, state=self.backups, trouble=trouble))
         writer = f"galera-{self.synced[0]}" if self.synced else "none"
         rows = {
@@ -193,7 +195,7 @@ class FakeCluster:
             consul.VIEW: consul.AgentNow(
                 server=name, answers=True, leader="10.141.100.101:8300" * has_quorum
             ),
-            replication.VIEW: AgentReport(server=name, state="detached"),
+            replication.VIEW: AgentReport(server=name, state="detached" if number == 1 else "idle"),
             backup.VIEW: backup.AgentNow(server=name, health=tuple(health)),
         }
         for view in (balancers.VIEW, etcd_members.VIEW):
