@@ -4,6 +4,7 @@ A swarm service has no CPU weight (a reservation only places tasks), and Pulumi'
 its OOM score. A program on each server therefore sets both whenever such a container starts.
 
 The same program loads the firewall's rules again after a flush, and exports the server's state for alerts.
+It runs outside the members' memory limits, so it also kills a database server that has run out of memory.
 """
 
 from components.host.firewall import PROGRAM_PATH as FIREWALL
@@ -27,6 +28,7 @@ def program() -> str:
     return standalone(
         "#!/bin/bash",
         "# Overwritten by galera-swarm.",
+        shell("thrashing"),
         values={
             "service": SERVICE,
             "commands": COMMANDS,

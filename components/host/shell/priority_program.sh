@@ -62,6 +62,7 @@ export_survey() {
 run() {
   keep_firewall &
   while :; do export_survey; sleep "$survey_seconds"; done &
+  watch_for_thrashing &
   while :; do
     if docker_runs; then
       started_containers | while read -r container; do prefer "$container"; done

@@ -1,0 +1,75 @@
+# shellcheck shell=bash
+# Kills a member's database server that thrashes. Without memory, the kernel keeps evicting and rereading the server's
+# program instead of killing it, and the member's own scripts starve with it. The member restarts and rejoins by IST.
+#
+# A server thrashes if it answers no poll, does no work, and keeps waiting for pages from the disk (major faults).
+# A server that only lacks CPU, or waits for a lock or a slow disk, has no such faults. One that has not yet joined the
+# cluster, as in crash recovery or while it receives an SST, is never touched.
+#
+# Nothing here starts a process or calls Docker, since the whole machine may be out of memory.
+
+proc_dir=/proc
+member_notes=root/dev/shm/galera-swarm
+# Samples are counted, not timed, so that a frozen machine does not use them up. Each fault reads ahead, so a server
+# that thrashes may have only five a second.
+silent_samples=10 least_faults=100 least_work=$((1 << 20))
+
+watch_for_thrashing() {
+  local never
+  local -A watched=()
+  exec {never}<> <(:)
+  while :; do
+    sample_servers
+    read -r -t 2 -u "$never"
+  done
+}
+
+sample_servers() { # keeps `watched`, by PID
+  local place name pid
+  for pid in "${!watched[@]}"; do
+    [[ -e $proc_dir/$pid/$member_notes/was_primary ]] || unset "watched[$pid]"
+  done
+  for place in "$proc_dir"/[0-9]*; do
+    { read -r name <"$place/comm"; } 2>/dev/null || continue
+    if [[ ($name == mariadbd || $name == mysqld) && -e $place/$member_notes/was_primary ]]; then
+      sample_server "${place##*/}"
+    fi
+  done
+}
+
+sample_server() { # PID
+  local place=$proc_dir/$1 polled="" answer="" work faults samples work_before faults_before polled_before
+  local -a stat
+  { read -ra stat <"$place/stat"; } 2>/dev/null || return 0
+  faults=${stat[11]}
+  [[ ! -f $place/$member_notes/serves ]] || { read -r -n 200 polled _ answer <"$place/$member_notes/serves"; } 2>/dev/null
+  read -r samples work_before faults_before polled_before <<<"${watched[$1]:-}"
+  if [[ -z $samples || ($polled != "$polled_before" && $answer != 'no answer over SQL'*) ]]; then
+    watched[$1]="0 0 $faults $polled"
+    return
+  fi
+  read_work "$place"
+  if ((samples == 0 || work < work_before || work - work_before >= least_work)); then
+    watched[$1]="1 $work $faults $polled"
+  elif ((samples < silent_samples || faults - faults_before < least_faults)); then
+    watched[$1]="$((samples + 1)) $work_before $faults_before $polled"
+  else
+    echo "killing the database server $1: it is out of memory, and has stopped working" >&2
+    kill -KILL "$1"
+    unset "watched[$1]"
+  fi
+}
+
+# The bytes that the server and a donor's backup program have moved, which show that a shutdown or an SST progresses.
+# read_bytes is left out, because it includes the faults.
+read_work() { # SERVER_DIRECTORY; sets work
+  local place name value
+  work=0
+  for place in "$proc_dir"/[0-9]*; do
+    { read -r name <"$place/comm"; } 2>/dev/null || continue
+    [[ $name =~ ^(mariadbd|mysqld|mariadb-backup|mariabackup|xtrabackup)$ && $place/ns/pid -ef $1/ns/pid ]] || continue
+    while read -r name value; do
+      case $name in rchar: | wchar: | write_bytes:) work=$((work + value)) ;; esac
+    done 2>/dev/null <"$place/io"
+  done
+}
