@@ -78,6 +78,7 @@ class SwarmServiceArgs:
     binds: files of the server, each with its path in the container, which cannot change them.
     memory_mb: limit for the container in MiB; None for no limit.
     sysctls: kernel settings. Only a new service gets them, since the provider would replace a running one.
+    capabilities: Linux capabilities beyond Docker's defaults.
     health: how the swarm finds out whether a container is well; None for the image's own check.
     stop_grace: how long a stop may take before the kill, in the provider's form ("1m", never "1m0s"). A
         container that needs all of it makes `destroy` fail, so the process inside must end well before.
@@ -109,6 +110,7 @@ class SwarmServiceArgs:
     health: Health | None = None
     memory_mb: int | None = None
     sysctls: Mapping[str, str] = field(default_factory=dict)
+    capabilities: Sequence[str] = ()
     stop_grace: str = "1m"
     proof: ReadinessCheck | None = None
 
@@ -255,6 +257,7 @@ def _container_spec(args: SwarmServiceArgs) -> docker.ServiceTaskSpecContainerSp
         healthcheck=healthcheck(args.health) if args.health else None,
         stop_grace_period=args.stop_grace,
         sysctl=dict(args.sysctls) or None,
+        cap_adds=list(args.capabilities) or None,
     )
 
 
@@ -293,6 +296,8 @@ def spec_digest(args: SwarmServiceArgs) -> pulumi.Output[str]:
         fixed["user"] = args.user
     if args.binds:
         fixed["binds"] = dict(args.binds)
+    if args.capabilities:
+        fixed["capabilities"] = list(args.capabilities)
     moving = pulumi.Output.all(
         args.image,
         args.network_id,

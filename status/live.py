@@ -42,7 +42,7 @@ NO_LEADER = "The swarm does not have a leader, so it restarts no container: see 
 @dataclass(frozen=True, kw_only=True)
 class MemberNow:
     """A member's status. uuid: its current cluster UUID. evidence: its last log lines unless Synced.
-    reason: why it is not Synced. incident: its last stall, which may be over.
+    reason: why it is not Synced. incident: its last stall or memory shortage, maybe over.
     worked: the ID of its start, and when a crash recovery, rollback, SST or shutdown last made progress."""
 
     member: str

@@ -14,6 +14,7 @@ from components.data_guard import RestartWatch
 from components.dead_peers import MEMBER_SYSCTLS
 from components.galera.cluster_args import ClusterArgs
 from components.galera.member_files import (
+    CAPABILITIES,
     INSIDE,
     PROGRAM,
     STOP_GRACE,
@@ -219,6 +220,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
             command=[PROGRAM],
             stop_grace=STOP_GRACE,
             sysctls=MEMBER_SYSCTLS,
+            capabilities=CAPABILITIES,
             user=container_user(args.cluster.flavor),
             env={
                 "GALERA_CLUSTER_NAME": args.cluster.name,

@@ -12,7 +12,7 @@ import pulumi
 from components.dead_peers import MEMBER_SYSCTLS
 from components.galera.cluster_args import ClusterArgs
 from components.galera.datacenters import segment_variable
-from components.galera.member_files import PROGRAM, STOP_GRACE, container_user, member_files
+from components.galera.member_files import CAPABILITIES, PROGRAM, STOP_GRACE, container_user, member_files
 from components.galera.trial import tried
 from components.galera.turns import Turns
 from components.host import EngineSettings
@@ -141,6 +141,7 @@ class Galera(pulumi.ComponentResource):
                 command=[PROGRAM],
                 stop_grace=STOP_GRACE,
                 sysctls=MEMBER_SYSCTLS,
+                capabilities=CAPABILITIES,
                 user=container_user(args.cluster.flavor),
                 env={
                     "GALERA_CLUSTER_NAME": args.cluster.name,

@@ -146,6 +146,12 @@ groups:
         annotations:
           summary: "{{ $labels.limit }} is used up on {{ $labels.member }}; the account {{ $labels.account }} seems to use most of it"
           help: docs/runbooks/cluster.md#a-limit-is-used-up
+      - alert: SessionsEndedForMemory
+        expr: galera_swarm_memory_short_age_seconds < 900
+        for: 0m
+        annotations:
+          summary: "{{ $labels.instance }} ran short of memory, and ended sessions of the account {{ $labels.account }}"
+          help: docs/runbooks/cluster.md#memory-runs-short
       - alert: DonorForLong
         expr: mysql_global_status_wsrep_local_state == 2
         for: 4h

@@ -239,6 +239,9 @@ MODULES = (
         _members("supervision/stall", "supervision/activity", "supervision/locks"),
     ),
     Module("galera_service/applications", 5, 39, _members("supervision/stall", "supervision/locks")),
+    Module(
+        "galera_service/memory", 5, 15, f"{_members('supervision/memory')} components/host/shell/thrashing.sh"
+    ),
     Module("galera_service/tls", 5, 12, _members("server/tls", "transfer/wsrep_sst")),
     Module(
         "galera_service/trial",

@@ -54,6 +54,7 @@ FIRED = {
         "test_a_write_behind_a_lock_is_named_without_its_values",
     ),
     "LimitUsedUp": ("an account uses up a limit", _CHECKS, "test_a_used_up_limit_is_named_with_its_account"),
+    "SessionsEndedForMemory": ("a job needs too much memory", _MEMBERS, "test_a_job_needs_too_much_memory"),
     "ClusterUnchecked": ("cluster-checks stopped", _CHECKS, "test_a_stopped_agent_is_no_good_news"),
     "ConnectionsRunningOut": (
         "clients hold every connection",

@@ -220,8 +220,10 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     : >"$log_file"
     rm -f "$run_dir/died_at"
     chown mysql: "$log_file"
-    (become_mysql "$server" --defaults-file="$run_dir/my.cnf" --wsrep-cluster-address="gcomm://$address" \
-        --wsrep-node-address="$node_address" "${options[@]}") &
+    # By default, glibc learns to keep freed blocks of up to 32 MiB, so ending a session might free nothing (memory.sh).
+    (export MALLOC_MMAP_THRESHOLD_=$((4 << 20)) MALLOC_TRIM_THRESHOLD_=$((8 << 20)) &&
+        become_mysql "$server" --defaults-file="$run_dir/my.cnf" --wsrep-cluster-address="gcomm://$address" \
+            --wsrep-node-address="$node_address" "${options[@]}") &
     server_pid=$!
     tail --pid="$server_pid" -s 0.2 -n +1 -F "$log_file" 2>/dev/null &
     log_pid=$!

@@ -11,6 +11,7 @@ watch_server() { # runs in the background until it is killed
     local result now before="" lonely_since=0 mute_since=0 tick=0 doubts=0 doubtful_since=0 void_since=0
     local learnt_in="" lessons=0 stranded_since=0 taught=-1 split="" split_reported="" exchange="" exchange_since=0
     watch_given_transfers &
+    guard_memory &
     while kill -0 "$server_pid" 2>/dev/null; do
         pause 1
         ((++tick))

@@ -14,6 +14,7 @@ from pathlib import Path
 import pymysql
 
 from components.dead_peers import MEMBER_SYSCTLS
+from components.galera.member_files import CAPABILITIES
 from components.galera.timeouts import galera_environment
 from settings.model.database import Database
 from tests.e2e.ledger import Connection
@@ -127,6 +128,7 @@ class Members:
                 ),
                 *self._of_flavor(),
                 *(f"--sysctl={key}={value}" for key, value in MEMBER_SYSCTLS.items()),
+                *(f"--cap-add={name}" for name in CAPABILITIES),
                 *(f"--volume={mount}" for mount in self.mounts),
                 *("--volume", f"{self.scratch / 'secrets'}:/run/secrets:ro"),
                 *("--volume", f"{self.scratch / 'user.cnf'}:/etc/mysql/conf.d/50-user.cnf:ro"),

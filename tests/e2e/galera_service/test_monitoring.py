@@ -14,6 +14,7 @@ import pytest
 
 from status import alerts
 from tests.e2e.alarms import Diary
+from tests.e2e.galera_service import hungry_jobs
 from tests.e2e.galera_service.members import NOTES, Members, docker, eventually
 from tests.e2e.galera_service.watching import ETCD_BYTES, Watching
 
@@ -166,6 +167,23 @@ def test_transfers_keep_failing(watching: Watching, diary: Diary) -> None:
     watching.members.inside(2, f"rm {NOTES}/sst-failures")
     diary.healed("TransferKeepsFailing")
     diary.await_gone("TransferKeepsFailing")
+
+
+def test_a_job_needs_too_much_memory(watching: Watching, diary: Diary) -> None:
+    members = watching.members
+    diary.caused("a job needs too much memory", "SessionsEndedForMemory")
+    hungry_jobs.create_account(members)
+    hungry_jobs.limit_memory(members, 1, 1000)
+    hungry_jobs.await_guard(members, 1)
+    assert hungry_jobs.run(members, 1, hungry_jobs.JOBS["user variables"])
+    diary.await_came("SessionsEndedForMemory")
+    named = f"ended sessions of the account {hungry_jobs.ACCOUNT}"
+    eventually(
+        "the account is named", lambda: any(named in str(one.get("subject")) for one in watching.letters())
+    )
+    members.inside(1, "sed -i 's/^[0-9]*/0/' /dev/shm/galera-swarm/ended_for_memory")  # long ago
+    diary.healed("SessionsEndedForMemory")
+    diary.await_gone("SessionsEndedForMemory")
 
 
 def test_a_member_is_voted_out(watching: Watching, diary: Diary) -> None:

@@ -141,6 +141,11 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {"MemberDown"},
     ),
     "three failed transfers": ({"galera_swarm_sst_failures": "2x590 3x8 stale"}, {"TransferKeepsFailing"}),
+    "sessions ended for memory": (
+        {"galera_swarm_memory_short_age_seconds": "_x595 0+60x5"},
+        {"SessionsEndedForMemory"},
+    ),
+    "sessions ended long ago": ({"galera_swarm_memory_short_age_seconds": "0+60x600"}, set()),
     "two failed transfers": ({"galera_swarm_sst_failures": "2x600"}, set()),
     "a member down for three minutes": ({series("mysql_up", 3): "1x597 0x3"}, set()),
     "no majority": ({series(f"{_STATUS}cluster_status", n): "0x600" for n in (1, 2, 3)}, {"NoPrimary"}),

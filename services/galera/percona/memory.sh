@@ -1,0 +1,5 @@
+# shellcheck shell=bash
+# MySQL's process list does not show a session's memory, so no session is ended for it.
+
+guard_memory() { :; }
+note_killed_for_memory() { :; }

@@ -1,0 +1,145 @@
+"""A job that needs too much memory loses its sessions, and a server that thrashes all the same is killed."""
+
+import contextlib
+import re
+import time
+from collections.abc import Iterator
+
+import pymysql
+import pytest
+
+from components.host.script import shell
+from providers.galera.reports import Report, parse_report
+from settings.model.backup import Backup
+from tests.e2e.cloud import build_image
+from tests.e2e.galera_service import hungry_jobs
+from tests.e2e.galera_service.conftest import closed_at_the_end
+from tests.e2e.galera_service.hungry_jobs import ACCOUNT, JOBS, limit_memory
+from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, IMAGE, Ledger, Members, docker, eventually
+from tests.e2e.ledger import Connection
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+
+NUMBERS = (1, 2, 3)
+NOTES = "/dev/shm/galera-swarm"
+LIMIT_MB = 600
+#: Keeps reading pages of a file that does not fit into its memory.
+FAKE_THRASHING_SERVER = """
+import mmap, random, time
+with open("/program", "w+b") as file:
+    file.truncate(1 << 30)
+    pages = mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ)
+pages.madvise(mmap.MADV_RANDOM)
+while True:
+    pages[random.randrange(1 << 30)]
+    time.sleep(0.002)
+"""
+
+
+@pytest.fixture(scope="module")
+def cluster(
+    database_image: None, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
+) -> Iterator[Members]:
+    made = Members(tmp_path_factory.mktemp("memory"), settings=DEFAULT_TIMEOUTS)
+    (made.scratch / "user.cnf").write_text(f"[mysqld]\ninnodb_buffer_pool_size={LIMIT_MB // 2}M\n")
+    for members in closed_at_the_end(made, request):
+        members.bootstrap(*NUMBERS)
+        hungry_jobs.create_account(members)
+        for n in NUMBERS:
+            limit_memory(members, n, LIMIT_MB)
+        yield members
+
+
+@pytest.fixture
+def members(cluster: Members) -> Members:
+    cluster.synced(*NUMBERS)
+    cluster.inside(1, f"rm -f {NOTES}/incident")
+    hungry_jobs.await_guard(cluster, 1)
+    return cluster
+
+
+def incident(members: Members) -> Report:
+    return parse_report(members.inside(1, f"cat {NOTES}/incident", check=False))
+
+
+def used_mb(members: Members) -> int:
+    statistics = members.inside(1, "cd /sys/fs/cgroup; cat memory.stat || cat memory/memory.stat")
+    return int(re.findall(r"^(?:anon|total_rss) (\d+)", statistics, re.MULTILINE)[0]) >> 20
+
+
+def test_the_buffer_pool_and_the_page_cache_count_against_no_session(members: Members) -> None:
+    """The session fills the pool until the reserve is in use, and the page cache takes the rest."""
+    limit_memory(members, 1, used_mb(members) + 150)
+    try:
+        with members.connection(1, 120) as session, session.cursor() as cursor:
+            cursor.execute(f"USE {ACCOUNT}")
+            cursor.execute("CREATE TEMPORARY TABLE wide (text BINARY(250)) ENGINE = InnoDB")
+
+            def is_short() -> bool:
+                cursor.execute("INSERT INTO wide SELECT seq FROM seq_1_to_20000")
+                return bool(members.inside(1, f"cat {NOTES}/memory_short"))
+
+            eventually("memory is short", is_short)
+            is_short()
+            is_short()
+    finally:
+        limit_memory(members, 1, LIMIT_MB)
+    assert not incident(members).code
+
+
+@pytest.mark.parametrize("job", JOBS)
+def test_a_retried_job_loses_its_sessions_and_nobody_else_does(members: Members, job: str) -> None:
+    view = members.status(1)["wsrep_cluster_conf_id"]
+    with Ledger(members, (1,)) as ledger, members.connection(1, 60) as bystander:
+        since = time.monotonic()
+        for _ in range(10 if job == "user variables" else 2):
+            assert hungry_jobs.run(members, 1, JOBS[job]), "the job should not fit"
+        bystander.ping(reconnect=False)
+        print(f"{job}: no write for {ledger.longest_gap(since):.1f} s; {used_mb(members)} MB in use")
+    eventually("the report", lambda: incident(members).code == "memory-short")
+    assert f"of the account {ACCOUNT} " in incident(members).text
+    assert "other account" not in members.evidence(1)
+    assert members.status(1)["wsrep_cluster_conf_id"] == view
+    ledger.verify(1)
+
+
+def test_a_server_that_is_killed_for_memory_rejoins_and_says_why(members: Members) -> None:
+    """Sessions of our own accounts are spared, so the kernel or the watch has to kill the server."""
+    with Ledger(members, (2,)) as ledger, watched_from_outside(members.name(1)):
+        session = Connection(
+            host=members.address(1), user="galera_swarm_agent", password=members.password.encode()
+        )
+        with session, session.cursor() as cursor, pytest.raises(pymysql.OperationalError):
+            list(map(cursor.execute, hungry_jobs.variables(1200)))
+        eventually("the report", lambda: incident(members).code == "memory-killed")
+        print(f"Synced after {members.synced(*NUMBERS):.0f} s")
+    ledger.verify(*NUMBERS)
+
+
+def test_a_server_that_thrashes_is_killed_from_outside(members: Members) -> None:
+    """The kernel kills a real server at once on some file systems, so a fake produces the page faults."""
+    name, image = f"{members.prefix}-thrashing", Backup().agent_image
+    build_image(image)
+    start = f'mkdir {NOTES}; : >{NOTES}/was_primary; ln -s "$(command -v python3)" /mariadbd'
+    start += '; /mariadbd -c "$0"; echo $?'
+    docker("run", "--detach", "--name", name, "--memory=32m", image, "sh", "-c", start, FAKE_THRASHING_SERVER)
+    try:
+        with watched_from_outside(name) as watch:
+            eventually("the kill", lambda: docker("logs", name) == "137")
+            assert "killing the database server" in docker("logs", watch)
+    finally:
+        docker("rm", "--force", name)
+
+
+@contextlib.contextmanager
+def watched_from_outside(container: str) -> Iterator[str]:
+    """Runs the watch of galera-swarm-priority where it sees only that container, outside its memory limit."""
+    name, script = f"{container}-watch", f"{shell('thrashing')}\nwatch_for_thrashing 2>&1"
+    docker(
+        *("run", "--detach", "--name", name, f"--pid=container:{container}", "--cap-add=SYS_PTRACE"),
+        *("--memory=64m", "--entrypoint=bash", IMAGE, "-c", script),
+    )
+    try:
+        yield name
+    finally:
+        docker("rm", "--force", "--volumes", name)
