@@ -64,8 +64,8 @@ def screens(report: Report, device: Device) -> dict[str, str]:
     after_error = verdict(report.stack, heading, found.problems or [failed], 0)
     return {
         "screen": "\n".join(fit(overview(report, found), device, sys.maxsize)),
-        "ending": "\n".join(["", *fit(ending, device, device.rows // 2)]),
-        "after_error": "\n".join(["", *fit(after_error, device, device.rows // 3)]),
+        "ending": "\n".join(["", *fit(ending, device, device.rows - 6)]),
+        "after_error": "\n".join(["", *fit(after_error, device, device.rows // 2)]),
     }
 
 

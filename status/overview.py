@@ -34,7 +34,7 @@ def _members(report: Report) -> Block:
     absent.rows = [row for row, one in zip(whole.rows, members, strict=True) if one.state != "Synced"]
     whole.whole = absent.whole = ""
     names = [f"{one.member} {one.state}" for one in members]
-    return Block([[whole, ""], [", ".join(names)], [absent] if absent.rows else [], []], [_MEMBERS] * 3)
+    return Block([[whole, ""], [", ".join(names)], [absent] if absent.rows else [], []], [_MEMBERS, 0, 0])
 
 
 def _services(rows: Sequence[_Row]) -> Block:

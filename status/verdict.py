@@ -1,6 +1,7 @@
 """The last lines of `status`, `up` and `doctor` in a terminal: writes, problems, and the next command."""
 
 from collections.abc import Sequence
+from functools import partial
 
 from status.cluster import by_cluster
 from status.live import StackNow
@@ -56,9 +57,10 @@ def verdict(
     if not problems:
         good = f"No problems, {warnings} warning{'s' * (warnings > 1)}." if warnings else "No problems."
         return [Block([[*heading, f"{good} {next_command(stack, otherwise)}"]])]
-    ranked = [(_EVIDENCE, _listed(problems, len(problems), len(problems), evidence=True))]
-    ranked += [(_DETAILS, _listed(problems, len(problems), count)) for count in range(len(problems), 0, -1)]
-    ranked += [(_CAUSES, _listed(problems, count, 0)) for count in range(len(problems), 0, -1)]
+    listed = partial(_listed, stack, problems)
+    ranked = [(_EVIDENCE, listed(len(problems), len(problems), evidence=True))]
+    ranked += [(_DETAILS, listed(len(problems), count)) for count in range(len(problems), 0, -1)]
+    ranked += [(_CAUSES, listed(count, 0)) for count in range(len(problems), 0, -1)]
     listing = Block([form for _, form in ranked], [rank for rank, _ in ranked[:-1]])
     return [Block([heading]), listing, Block([[next_command(stack, problems[0].command)]])]
 
@@ -68,14 +70,16 @@ def next_command(stack: str, command: str) -> str:
     return f"Next: galera-swarm {command} --stack {stack}"
 
 
-def _listed(problems: Sequence[Problem], shown: int, detailed: int, *, evidence: bool = False) -> list[Part]:
+def _listed(
+    stack: str, problems: Sequence[Problem], shown: int, detailed: int, *, evidence: bool = False
+) -> list[Part]:
     parts: list[Part] = []
     for at, problem in enumerate(problems[:shown]):
         parts.append(Text(f"Problem{f' {at + 1}' * (len(problems) > 1)}: {problem.cause}", "red"))
         lines = [*problem.details, *(problem.evidence if evidence else ())] if at < detailed else []
         parts += (f"  {line}" for line in lines)
     if shown < len(problems):
-        parts.append(f"{len(problems) - shown} more: galera-swarm {EVERYTHING}")
+        parts.append(f"{len(problems) - shown} more: galera-swarm {EVERYTHING} --stack {stack}")
     elif any(problem.details for problem in problems[detailed:]):
-        parts.append(f"For details: galera-swarm {EVERYTHING}")
+        parts.append(f"For details: galera-swarm {EVERYTHING} --stack {stack}")
     return parts

@@ -251,6 +251,12 @@ def test_watch_follows_a_resize_at_once_and_keeps_members_and_verdict(
     assert re.search("galera-3 .*unreachable.* members Synced.* accepts writes.* Next: ", shown)
 
 
+def test_watch_keeps_the_members_among_many_problems(monkeypatch: pytest.MonkeyPatch) -> None:
+    FakeCluster(stopped=("etcd-1", "etcd-2", "backup-1", "backup-2", "backup-3")).install(monkeypatch)
+    _, terminal = typed("watch", 80, 10)
+    assert re.search("(?s)galera-3 Synced.*Problem 1.* more: .*Next", terminal.screen)
+
+
 def test_watch_fits_while_it_cannot_refresh(monkeypatch: pytest.MonkeyPatch) -> None:
     FakeCluster().install(monkeypatch)
 
