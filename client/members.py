@@ -110,6 +110,8 @@ def in_member(session: Session | Host, service: str, script: str, *, seconds: in
 
 def failure_of(done: Completed) -> str:
     """Why `in_member` failed; empty if it did not."""
+    if done.exit_status in _TIMED_OUT:  # its output is unfinished, and may hold password hashes
+        return done.stderr.strip() or f"it timed out or was killed (exit status {done.exit_status})"
     return "" if done.ok else done.stderr.strip() or done.reason()
 
 
