@@ -33,6 +33,7 @@ class BaseSystems:
         self._layout = layout
         self._progress = progress
         self._locks = {release: threading.Lock() for release in RELEASES}
+        self._installing = threading.Lock()
 
     def ensure(self, release: Release) -> tuple[str, dict[str, str]]:
         """The image to build on, and the environment in which a build finds packages. Raises HostError."""
@@ -67,14 +68,34 @@ class BaseSystems:
             if pulls.pull(release.base) is not None:
                 self._make(release, config)
 
+    def _install_mmdebstrap(self, release: Release) -> None:
+        """Install it only now, so that a machine that reaches a registry never depends on its apt."""
+        reason = "this machine has no apt"
+        if shutil.which("apt-get"):
+            with self._progress.during("installing mmdebstrap"):
+                # The update fails if any source is dead, so only the installation decides.
+                for words in (["update"], ["install", "-y", "--no-install-recommends", "mmdebstrap"]):
+                    done = subprocess.run(
+                        ["apt-get", "-q", "-oDPkg::Lock::Timeout=300", *words],
+                        env=os.environ | {"DEBIAN_FRONTEND": "noninteractive"},
+                        stdin=subprocess.DEVNULL,
+                        capture_output=True,
+                        check=False,
+                    )
+            if done.returncode == 0:
+                return
+            reason = last_line(done.stderr)
+        message = (
+            f"The image {release.base} can neither be pulled nor built, since mmdebstrap is missing "
+            f"({reason}); install it with 'apt-get install mmdebstrap'."
+        )
+        raise HostError(message)
+
     def _make(self, release: Release, config: apt.AptConfig) -> None:
         """Debian's minimal system by mmdebstrap, without the documentation, imported under the stock name."""
-        if shutil.which("mmdebstrap") is None:
-            message = (
-                f"The image {release.base} can neither be pulled nor built, since mmdebstrap is missing; "
-                "install it with 'apt-get install mmdebstrap'."
-            )
-            raise HostError(message)
+        with self._installing:
+            if shutil.which("mmdebstrap") is None:
+                self._install_mmdebstrap(release)
         with (
             self._progress.during(f"building {release.base} with mmdebstrap", BASE_SECONDS),
             tempfile.TemporaryDirectory(dir=self._layout.state, prefix="base.") as directory,

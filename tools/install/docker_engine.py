@@ -4,7 +4,6 @@ installed and started, by the init system if there is one."""
 import http.client
 import os
 import platform
-import shutil
 import socket
 import subprocess
 import threading
@@ -18,8 +17,6 @@ from tools.install.steps import Step, logged
 
 #: What the sandbox needs besides Python.
 PROGRAMS = ("docker", "dockerd", "iptables", "losetup")
-#: Builds the servers' base image; needed only where no registry can be reached.
-BASE_IMAGE_PROGRAMS = ("mmdebstrap",)
 #: Access to Docker is not enough: the sandbox attaches disks and enters its servers' networks.
 AS_ROOT = "sudo make up; or deploy to your own servers, which needs no root: Pulumi.prod.yaml.example"
 PID_FILE = TOOLS / "dockerd.pid"
@@ -39,7 +36,7 @@ def step() -> Step:
         name="docker",
         what="Docker engine",
         usual_seconds=45,
-        key=lambda: " ".join((*PROGRAMS, *BASE_IMAGE_PROGRAMS)),
+        key=lambda: " ".join(PROGRAMS),
         present=lambda: not missing(PROGRAMS[:1]) and answers(),
         run=_provide,
         needs=_require_permission,
@@ -89,15 +86,9 @@ def _require_permission() -> None:
 
 def _provide() -> str:
     if answers():
-        installed = provide("docker", ["docker", *_optional_programs()])
-        return f"already running; related packages: {installed}"
-    installed = provide("docker", [*PROGRAMS, *_optional_programs()])
+        return f"already running; its client: {provide('docker', ['docker'])}"
+    installed = provide("docker", PROGRAMS)
     return f"{installed}; {_start()}"
-
-
-def _optional_programs() -> list[str]:
-    """Optional programs, which are installed too if that is possible without sudo."""
-    return list(BASE_IMAGE_PROGRAMS) if os.geteuid() == 0 and shutil.which("apt-get") else []
 
 
 def _start() -> str:

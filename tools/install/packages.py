@@ -6,10 +6,13 @@ import platform
 import re
 import shutil
 import subprocess
+import time
 from collections.abc import Iterable, Sequence
+from pathlib import Path
 
 from tools.errors import ToolError
 from tools.install.steps import Step, logged
+from tools.progress import say
 
 #: The Debian and Ubuntu package for each program.
 DEBIAN_PACKAGES = {
@@ -19,7 +22,6 @@ DEBIAN_PACKAGES = {
     "docker": "docker.io",
     "dockerd": "docker.io",
     "iptables": "iptables",
-    "mmdebstrap": "mmdebstrap",
     "losetup": "mount",
     "chromium": "chromium",
     "chromedriver": "chromium-driver",
@@ -39,6 +41,10 @@ FEDORA_PACKAGES = {
     "chromium": "chromium",
     "chromedriver": "chromedriver",
 }
+#: A fresh cloud machine's automatic updates hold apt's locks for minutes.
+_LOCK_SECONDS = 300
+_RETRY_SECONDS = 5
+_APPARMOR = Path("/sys/module/apparmor/parameters/enabled")
 
 
 def missing(programs: Iterable[str]) -> list[str]:
@@ -53,10 +59,21 @@ def install_command(programs: Iterable[str]) -> str:
         return f"brew install {' '.join(sorted(programs))}"
     sudo = "" if os.geteuid() == 0 else "sudo "
     if shutil.which("apt-get"):
-        packages = sorted({DEBIAN_PACKAGES.get(program, program) for program in programs})
-        return f"{sudo}apt-get install -y {' '.join(packages)}"
+        return f"{sudo}apt-get install -y {' '.join(_debian_packages(programs))}"
     packages = sorted({FEDORA_PACKAGES.get(program, program) for program in programs})
     return f"{sudo}dnf install -y {' '.join(packages)}"
+
+
+def _debian_packages(programs: Iterable[str]) -> list[str]:
+    """The packages that provide the programs, with the recommended packages that they cannot do without."""
+    packages = {program: DEBIAN_PACKAGES.get(program, program) for program in programs}
+    # Since Debian 13, docker.io only recommends its client.
+    if "docker" in packages and _candidate("docker-cli"):
+        packages["docker"] = "docker-cli"
+    # On a kernel with AppArmor, Docker starts no container without the parser.
+    if "dockerd" in packages and _APPARMOR.exists() and _APPARMOR.read_text().strip() == "Y":
+        packages["apparmor_parser"] = "apparmor"
+    return sorted(set(packages.values()))
 
 
 def can_install() -> bool:
@@ -71,11 +88,7 @@ def candidate(package: str) -> str:
     """
     version = _candidate(package)
     if not version and can_install():
-        try:
-            logged("packages", "apt-get", "update", "-q")
-        except ToolError:
-            # The lists cannot be fetched; the log has the reason.
-            return ""
+        _update_lists("packages")
         version = _candidate(package)
     return version
 
@@ -117,8 +130,34 @@ def provide(name: str, programs: Iterable[str]) -> str:
     if not can_install():
         message = f"missing on this machine: {', '.join(wanted)}"
         raise ToolError(message, install_command(wanted))
-    packages = sorted({DEBIAN_PACKAGES.get(program, program) for program in wanted})
-    quiet = {"DEBIAN_FRONTEND": "noninteractive"}
-    logged(name, "apt-get", "update", "-q", env=quiet)
-    logged(name, "apt-get", "install", "-y", "-q", "--no-install-recommends", *packages, env=quiet)
-    return f"installed {', '.join(packages)} from the distribution"
+    return f"installed {', '.join(install(name, wanted))} from the distribution"
+
+
+def install(name: str, programs: Iterable[str]) -> list[str]:
+    """Install programs or packages with apt, as root. Returns the packages. Raises ToolError."""
+    _update_lists(name)
+    packages = _debian_packages(programs)
+    _apt(name, "install", "-y", "--no-install-recommends", *packages)
+    return packages
+
+
+def _update_lists(name: str) -> None:
+    """Fetch apt's lists. A failure is not fatal, since apt fails if any source is dead, needed or not."""
+    deadline = time.monotonic() + _LOCK_SECONDS
+    while True:
+        try:
+            _apt(name, "update")
+        except ToolError as error:
+            last_run = error.problem.rpartition("\n$ ")[2]
+            # apt waits for dpkg's lock by itself, but not for the lock of the lists.
+            if "Could not get lock" in last_run and time.monotonic() < deadline:
+                time.sleep(_RETRY_SECONDS)
+                continue
+            reason = next((line for line in last_run.splitlines() if line.startswith("E: ")), last_run)
+            say(f"  `apt-get update` failed; continuing with the lists that apt has. {reason}")
+        return
+
+
+def _apt(name: str, *words: str) -> None:
+    environment = {"DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C"}
+    logged(name, "apt-get", *words, "-q", f"-oDPkg::Lock::Timeout={_LOCK_SECONDS}", env=environment)

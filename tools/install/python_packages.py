@@ -10,7 +10,7 @@ from importlib.util import find_spec
 
 from tools.checkout import CONSTRAINTS, IS_OWN_PROGRAM, IS_THIN, REQUIREMENTS, ROOT, VENV
 from tools.errors import ToolError
-from tools.install.packages import can_install
+from tools.install import packages
 from tools.install.steps import Step, fingerprint, logged, perform
 from tools.progress import say
 from tools.suitable_python import MINIMUM, NEWEST_KNOWN, for_packages
@@ -102,12 +102,10 @@ def _create() -> None:
     python = for_packages()
     if python == sys.executable and find_spec("ensurepip") is None:
         package = f"python{sys.version_info.major}.{sys.version_info.minor}-venv"
-        if not can_install():
+        if not packages.can_install():
             message = "Python's venv module is not complete on this machine"
             raise ToolError(message, f"sudo apt-get install -y {package}")
-        quiet = {"DEBIAN_FRONTEND": "noninteractive"}
-        logged("venv", "apt-get", "update", "-q", env=quiet)
-        logged("venv", "apt-get", "install", "-y", "-q", package, env=quiet)
+        packages.install("venv", [package])
     logged("venv", python, "-m", "venv", str(VENV))
 
 

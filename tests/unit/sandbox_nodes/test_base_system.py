@@ -1,6 +1,7 @@
 """Debian's minimal system, on which images are built."""
 
 import io
+import shutil
 from pathlib import Path
 from typing import Any
 
@@ -56,6 +57,17 @@ def test_without_registry_and_mmdebstrap_the_one_command_is_named(
     monkeypatch.setattr(base_system.shutil, "which", lambda name: None)
     with pytest.raises(HostError, match="apt-get install mmdebstrap"):
         bases(FakeDocker(program="false"), layout).ensure(BOOKWORM)
+
+
+def test_mmdebstrap_is_installed_once_a_pull_has_failed_and_apts_error_is_shown(
+    layout: Layout, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    (tmp_path / "apt-get").write_text('#!/bin/sh\necho "E: cannot $3" >&2; exit 100\n')
+    (tmp_path / "apt-get").chmod(0o755)
+    failing = FakeDocker(program=shutil.which("false"))
+    monkeypatch.setenv("PATH", str(tmp_path))
+    with pytest.raises(HostError, match="E: cannot install"):
+        bases(failing, layout).ensure(BOOKWORM)
 
 
 @pytest.mark.parametrize(
