@@ -11,6 +11,8 @@ from sandbox.nodes.errors import DockerError
 
 QUICK_SECONDS = 60.0
 """The timeout for commands that normally return at once, with a margin for a busy machine."""
+_HELP_TRAILERS = ("See 'docker", "Run 'docker", "Usage:")
+"""What follows the error in a client's output. Docker 28 changed the wording."""
 
 
 @dataclass(frozen=True)
@@ -63,9 +65,7 @@ class Docker:
                 **source,
             )
         except FileNotFoundError as exc:
-            message = (
-                f"Cannot {purpose}: there is no docker command; install it with 'apt-get install docker.io'."
-            )
+            message = f"Cannot {purpose}: there is no docker command; install it with 'galera-swarm setup'."
             raise DockerError(message) from exc
         except subprocess.TimeoutExpired as exc:
             message = (
@@ -95,6 +95,6 @@ class Docker:
 def last_line(output: Sequence[int] | bytes) -> str:
     """The last meaningful line, without Docker's usual prefixes."""
     lines = [line.strip() for line in bytes(output).decode(errors="replace").splitlines() if line.strip()]
-    lines = [line for line in lines if not line.startswith("See 'docker")]
+    lines = [line for line in lines if not line.startswith(_HELP_TRAILERS)]
     text = lines[-1] if lines else "docker printed nothing"
     return text.removeprefix("Error response from daemon: ").removeprefix("Error: ")

@@ -42,6 +42,8 @@ class HostFacts:
     engine_error: str = ""
     api: tuple[int, int] = OLDEST_API
     local: bool = True
+    desktop: bool = False
+    """Docker Desktop has a local socket, but its containers and bridges are in a virtual machine."""
     rootless: bool = False
     user_namespaces: bool = False
     cgroup_version: int = 1
@@ -79,6 +81,7 @@ def _with_engine(facts: HostFacts, version: dict[str, Any], info: dict[str, Any]
         facts,
         engine=version["Version"],
         api=(int(major), int(minor)),
+        desktop="Docker Desktop" in (info.get("OperatingSystem") or ""),
         rootless="name=rootless" in security,
         user_namespaces="name=userns" in security,
         cgroup_version=int(info.get("CgroupVersion") or 1),
@@ -130,9 +133,14 @@ def problems(facts: HostFacts) -> list[str]:
     if facts.engine is None:
         found.append(
             f"No Docker daemon answers ({facts.engine_error.rstrip('.')}); "
-            "install one with 'apt-get install docker.io', start it with 'service docker start'."
+            "install and start one with 'galera-swarm setup'."
         )
         return found
+    if facts.desktop:
+        found.append(
+            "This is Docker Desktop, whose containers this system cannot reach by their addresses; quit it or"
+            " turn off its WSL integration, and install Docker Engine here with 'galera-swarm setup'."
+        )
     if facts.rootless:
         found.append("Docker runs rootless, so its containers cannot be servers; start it as root.")
     if facts.api < OLDEST_API:

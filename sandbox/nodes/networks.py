@@ -75,8 +75,8 @@ def ensure_networks(docker: Docker, layout: Layout) -> None:
             whose = labels.get(CHECKOUT_LABEL, owner)
             message = (
                 f"The network {plan.name} belongs to the sandbox of {whose}; only one sandbox runs on a "
-                "machine at a time: run 'galera-swarm sandbox down' there, "
-                "or remove what others left with 'galera-swarm sandbox down --others'."
+                "machine at a time. Destroy its stacks there with 'galera-swarm down' or 'make down', which "
+                "also stops it. If that project is gone, run 'galera-swarm sandbox down --others'."
             )
             raise HostError(message)
 

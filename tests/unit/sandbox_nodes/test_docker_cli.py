@@ -29,7 +29,7 @@ def test_a_command_that_hangs_is_ended(tmp_path: Path) -> None:
 
 
 def test_a_missing_command_names_what_to_install(tmp_path: Path) -> None:
-    with pytest.raises(DockerError, match=r"apt-get install docker\.io"):
+    with pytest.raises(DockerError, match="galera-swarm setup"):
         Docker(str(tmp_path / "none")).run("ps", purpose="look")
 
 
@@ -45,3 +45,15 @@ def test_what_is_not_there_is_none_and_a_broken_engine_is_an_error(tmp_path: Pat
 def test_the_last_line_is_one_line_with_something_in_it(output: bytes) -> None:
     assert last_line(output).strip()
     assert "\n" not in last_line(output)
+
+
+@pytest.mark.parametrize(
+    "trailer",
+    [
+        "See 'docker run --help'.",
+        "\nRun 'docker run --help' for more information",
+        "\nUsage:  docker run [OPTIONS] IMAGE\n\nRun 'docker run --help' for more information",
+    ],
+)
+def test_the_cause_is_reported_and_not_the_clients_pointer_to_its_help(trailer: str) -> None:
+    assert last_line(f"docker: no such device\n{trailer}\n".encode()) == "docker: no such device"

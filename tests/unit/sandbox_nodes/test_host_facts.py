@@ -33,7 +33,7 @@ def test_a_good_machine_has_no_problems() -> None:
         ({"root": False}, ["root", "sudo"]),
         (
             {"engine": None, "engine_error": "no such file."},
-            ["no such file", "apt-get install docker.io", "service docker start"],
+            ["no such file", "galera-swarm setup"],
         ),
         ({"rootless": True}, ["rootless"]),
         ({"api": (1, 40), "engine": "19.03"}, ["19.03", "20.10"]),
@@ -119,6 +119,13 @@ def test_gathering_parses_dockers_output() -> None:
     assert facts.user_namespaces
     assert not facts.rootless
     assert not facts.swap_limit
+
+
+def test_docker_desktop_is_refused_before_anything_is_built() -> None:
+    version = '{"Version": "28.5.1", "ApiVersion": "1.51"}'
+    info = '{"OperatingSystem": "Docker Desktop"}'
+    facts = gather(FakeDocker(answers={"version": (0, version, ""), "info": (0, info, "")}))
+    assert any("Docker Desktop" in problem and "Docker Engine" in problem for problem in problems(facts))
 
 
 def test_gathering_without_an_engine_says_why() -> None:
