@@ -75,6 +75,8 @@ def _check(steps: list[Step]) -> int:
     for step in steps:
         state = f"to do, usually {duration(step.usual_seconds)}" if step in undone else "there"
         say(f"{step.name:8} {state:28} {step.what}")
+        if step.name == "plugins" and plugin_install.are_substitutes():
+            say(f"{'':8} {plugin_install.SUBSTITUTES}")
     return 1 if undone else 0
 
 

@@ -1,5 +1,5 @@
-"""Provides Pulumi and its Python language host: from PATH if new enough, else the official release, else
-built from Go modules."""
+"""Provides Pulumi and its Python language host: from PATH if new enough, else the official release. They
+are built from Go modules only where the download site cannot be reached, or on request."""
 
 import functools
 import hashlib
@@ -8,6 +8,7 @@ import os
 import platform
 import re
 import shutil
+import ssl
 import subprocess
 import tarfile
 import tempfile
@@ -20,12 +21,13 @@ from tools.checkout import BIN, LANGUAGE_HOST_VERSION, SOURCE, engine_version
 from tools.errors import ToolError
 from tools.install.go_modules import build, module_directory, require_go
 from tools.install.steps import Step, fingerprint
-from tools.progress import say
 
 ENGINE = "pulumi"
 LANGUAGE_HOST = "pulumi-language-python"
 #: Scripts that the language host and dynamic resources start.
 COMPANIONS = ("pulumi-language-python-exec", "pulumi-resource-pulumi-python")
+#: An environment variable: build Pulumi and its plugins although the download site answers.
+BUILD_REQUEST = "GALERA_SWARM_BUILD_PULUMI"
 _DOWNLOADS = "https://get.pulumi.com"
 _RELEASES = "https://github.com/pulumi/pulumi/releases/download"
 _REACHABLE_SECONDS = 4
@@ -66,16 +68,28 @@ def is_new_enough(found: str, wanted: str) -> bool:
     return _numbers(found)[:1] == _numbers(wanted)[:1] and _numbers(found) >= _numbers(wanted)
 
 
+def should_download(*sites: str) -> bool:
+    """Whether the published programs are to be used: a site answers, and nobody has asked for a build."""
+    return os.environ.get(BUILD_REQUEST) != "1" and any(map(reachable, sites))
+
+
+def download_failure(what: str, cause: object) -> ToolError:
+    """The error for a failed download. A build never takes its place unasked."""
+    message = f"Pulumi's download site answers, but downloading {what} failed: {cause}"
+    remedy = f"run the command again; or set {BUILD_REQUEST}=1 to build a substitute with Go"
+    return ToolError(message, remedy)
+
+
 @functools.cache
 def reachable(url: str) -> bool:
-    """Whether a server answers within a few seconds, other than with a server or proxy error."""
+    """Whether a server answers within a few seconds, even with an error, and no proxy forbids it."""
     try:
         with urllib.request.urlopen(url, timeout=_REACHABLE_SECONDS):  # noqa: S310 - constants of ours only
             return True
     except urllib.error.HTTPError as exc:
-        return exc.code < 500 and exc.code not in {403, 407}
-    except (TimeoutError, OSError):
-        return False
+        return exc.code not in {403, 407}
+    except (OSError, http.client.HTTPException) as exc:
+        return isinstance(getattr(exc, "reason", None), ssl.SSLCertVerificationError)
 
 
 def _numbers(version: str) -> tuple[int, ...]:
@@ -91,16 +105,17 @@ def _install() -> str:
     found = usable_on_path()
     if found is not None:
         return f"using the one in {found}"
-    if reachable(_DOWNLOADS):
-        try:
-            return _download()
-        except (OSError, EOFError, tarfile.TarError, http.client.HTTPException) as exc:
-            say(f"  downloading Pulumi from {_DOWNLOADS}, or its checksums from GitHub, failed: {exc}")
-    return _build()
+    if not should_download(_DOWNLOADS):
+        return _build()
+    try:
+        return _download()
+    except (OSError, EOFError, tarfile.TarError, http.client.HTTPException) as exc:
+        what = f"Pulumi from {_DOWNLOADS}, or its checksums from GitHub,"
+        raise download_failure(what, exc) from exc
 
 
 def _require_a_source() -> None:
-    if usable_on_path() is None and not reachable(_DOWNLOADS):
+    if usable_on_path() is None and not should_download(_DOWNLOADS):
         require_go()
 
 
@@ -140,4 +155,4 @@ def _build() -> str:
     for place, name in zip(("cmd", "dist"), COMPANIONS, strict=True):
         shutil.copyfile(source / place / name, BIN / name)
         (BIN / name).chmod(0o755)
-    return "built from its Go modules"
+    return f"NOT the official release: built from Go modules, with language host {LANGUAGE_HOST_VERSION}"

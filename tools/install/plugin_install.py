@@ -1,18 +1,23 @@
-"""Installs Pulumi's plugins `docker` and `command` into the checkout's PULUMI_HOME: the published ones if
-they can be downloaded, else those of tools/plugins."""
+"""Installs Pulumi's plugins `docker` and `command` into the checkout's PULUMI_HOME: the published ones,
+or the substitutes of tools/plugins where no download site can be reached, or on request."""
 
 import shlex
 import shutil
+from pathlib import Path
 
 from tools.checkout import BUILT_PLUGINS, PULUMI_HOME, SOURCE, VENV, plugin_versions
 from tools.environment import engine_environment
 from tools.errors import ToolError
-from tools.install.engine_install import reachable
-from tools.install.go_modules import build, require_go
+from tools.install.engine_install import download_failure, should_download
+from tools.install.go_modules import build
 from tools.install.pruned_module import Extended, LeftOut
 from tools.install.steps import Step, fingerprint, logged
-from tools.progress import say
 
+SUBSTITUTES = (
+    "NOT the published plugins: these are galera-swarm's substitutes under the same names. To replace them"
+    " once Pulumi's download site answers:  rm .tools/stamps/{engine,plugins}; galera-swarm setup"
+)
+#: Pulumi tries GitHub, and its own server if GitHub rate-limits it.
 _SOURCES = ("https://get.pulumi.com", "https://api.github.com")
 _DOCKER_MODULE = SOURCE / "tools" / "plugins" / "docker"
 #: The buildx driver for Kubernetes. It imports Kubernetes' API, half of all the code.
@@ -31,7 +36,6 @@ def step() -> Step:
         ),
         present=_present,
         run=_install,
-        needs=lambda: None if _downloadable() else require_go(),
     )
 
 
@@ -40,32 +44,37 @@ def _wanted() -> list[tuple[str, str]]:
 
 
 def _present() -> bool:
-    return all(
-        (PULUMI_HOME / "plugins" / f"resource-{name}-v{version}" / f"pulumi-resource-{name}").exists()
-        for name, version in _wanted()
-    )
+    return all(_program(name, version).exists() for name, version in _wanted())
 
 
-def _downloadable() -> bool:
-    """Whether either source answers. Pulumi tries GitHub, and its own server if GitHub rate-limits it."""
-    return any(reachable(source) for source in _SOURCES)
+def _program(name: str, version: str) -> Path:
+    return PULUMI_HOME / "plugins" / f"resource-{name}-v{version}" / f"pulumi-resource-{name}"
+
+
+def are_substitutes() -> bool:
+    """Whether the installed plugins are ours. Our `command` plugin is a script, and Pulumi's a binary."""
+    try:
+        with _program("command", plugin_versions()["command"]).open("rb") as program:
+            return program.read(2) == b"#!"
+    except FileNotFoundError:
+        return False
 
 
 def _install() -> str:
-    if _downloadable():
+    if should_download(*_SOURCES):
         try:
             for name, version in _wanted():
                 _engine("plugin", "install", "resource", name, version, "--reinstall")
         except ToolError as exc:
-            say(f"  downloading the plugins failed: {exc}")
-        else:
-            return "the published plugins"
+            what = "the plugins"
+            raise download_failure(what, exc) from exc
+        return "the published plugins"
     _build_docker(dict(_wanted())["docker"])
     _wrap_command()
     for name, version in _wanted():
         directory = str(BUILT_PLUGINS / name)
         _engine("plugin", "install", "resource", name, version, "--file", directory, "--reinstall")
-    return "built from tools/plugins, since the published ones cannot be downloaded here"
+    return SUBSTITUTES
 
 
 def _engine(*words: str) -> None:

@@ -2,10 +2,16 @@
 
 import hashlib
 import platform
+import socket
+import ssl
 import tarfile
 import urllib.error
+import urllib.request
+from collections.abc import Callable
+from email.message import Message
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -27,8 +33,7 @@ class FakeWorld:
         monkeypatch.setattr(engine_install, "_download", lambda: self._released("the official release"))
         monkeypatch.setattr(engine_install, "_build", lambda: self._noted("built"))
         monkeypatch.setattr(engine_install, "require_go", lambda: self._noted("asked for Go"))
-        monkeypatch.setattr(plugin_install, "reachable", lambda _url: self.is_reachable)
-        monkeypatch.setattr(plugin_install, "require_go", lambda: self._noted("asked for Go"))
+        monkeypatch.delenv(engine_install.BUILD_REQUEST, raising=False)
         monkeypatch.setattr(plugin_install, "build", lambda *_: self._noted("built"))
         monkeypatch.setattr(plugin_install, "BUILT_PLUGINS", tmp_path)
         monkeypatch.setattr(plugin_install, "_engine", self._engine)
@@ -53,24 +58,58 @@ def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeWorld:
     return FakeWorld(monkeypatch, tmp_path)
 
 
-BROKEN = [tarfile.ReadError("no archive"), urllib.error.URLError("cut off"), TimeoutError("slow")]
+@pytest.mark.parametrize(
+    ("on_path", "is_reachable", "done"),
+    [(Path("/opt/pulumi"), True, []), (None, True, ["the official release"]), (None, False, ["built"])],
+)
+def test_the_source_of_pulumi(
+    world: FakeWorld, on_path: Path | None, is_reachable: bool, done: list[str]
+) -> None:
+    world.on_path, world.is_reachable = on_path, is_reachable
+    assert engine_install._install()
+    assert world.done == done
 
 
 @pytest.mark.parametrize(
-    ("on_path", "is_reachable", "trouble", "done"),
+    ("install", "trouble"),
     [
-        (Path("/opt/pulumi"), True, None, []),
-        (None, True, None, ["the official release"]),
-        *((None, True, trouble, ["built"]) for trouble in BROKEN),
-        (None, False, None, ["built"]),
+        (engine_install._install, tarfile.ReadError("no archive")),
+        (engine_install._install, urllib.error.URLError("certificate verify failed")),
+        (engine_install._install, TimeoutError("slow")),
+        (plugin_install._install, ToolError("rate limit")),
     ],
 )
-def test_the_source_of_pulumi(
-    world: FakeWorld, on_path: Path | None, is_reachable: bool, trouble: Exception | None, done: list[str]
+def test_a_failed_download_stops_setup_until_a_build_is_requested(
+    world: FakeWorld, monkeypatch: pytest.MonkeyPatch, install: Callable[[], str], trouble: Exception
 ) -> None:
-    world.on_path, world.is_reachable, world.trouble = on_path, is_reachable, trouble
-    assert engine_install._install()
-    assert world.done == done
+    world.trouble = trouble
+    with pytest.raises(ToolError, match="GALERA_SWARM_BUILD_PULUMI=1") as caught:
+        install()
+    assert str(trouble) in str(caught.value)
+    assert (world.done, world.engine_words) == ([], [])
+
+    monkeypatch.setenv("GALERA_SWARM_BUILD_PULUMI", "1")
+    install()
+    assert world.done == ["built"]
+
+
+@pytest.mark.parametrize(
+    ("failure", "answers"),
+    [
+        (urllib.error.HTTPError("", 404, "", Message(), None), True),
+        (urllib.error.HTTPError("", 503, "", Message(), None), True),
+        (urllib.error.URLError(ssl.SSLCertVerificationError("a company's proxy")), True),
+        (urllib.error.HTTPError("", 403, "", Message(), None), False),
+        (urllib.error.URLError(OSError("Tunnel connection failed: 403 Forbidden")), False),
+        (urllib.error.URLError(socket.gaierror("Name or service not known")), False),
+        (TimeoutError(), False),
+    ],
+)
+def test_a_site_that_answers_with_an_error_is_reachable(
+    monkeypatch: pytest.MonkeyPatch, failure: Exception, answers: bool
+) -> None:
+    monkeypatch.setattr(urllib.request, "urlopen", Mock(side_effect=failure))
+    assert engine_install.reachable.__wrapped__("https://downloads.example") is answers
 
 
 @pytest.mark.parametrize(
@@ -91,18 +130,23 @@ def installed(words: list[tuple[str, ...]]) -> dict[str, Any]:
     return {name: "--file" in more for _, _, _, name, _, *more in words}
 
 
-@pytest.mark.parametrize(
-    ("is_reachable", "trouble", "ours"),
-    [(True, None, False), (True, ToolError("rate limit"), True), (False, None, True)],
-)
-def test_the_source_of_the_plugins(
-    world: FakeWorld, is_reachable: bool, trouble: Exception | None, ours: bool
-) -> None:
-    world.is_reachable, world.trouble = is_reachable, trouble
+@pytest.mark.parametrize(("is_reachable", "ours"), [(True, False), (False, True)])
+def test_the_source_of_the_plugins(world: FakeWorld, is_reachable: bool, ours: bool) -> None:
+    world.is_reachable = is_reachable
     output = plugin_install._install()
     assert installed(world.engine_words) == {"command": ours, "docker": ours}
     assert world.done == (["built"] if ours else [])
-    assert ("tools/plugins" in output) is ours
+    assert ("NOT the published plugins" in output) is ours
+
+
+@pytest.mark.parametrize(("content", "ours"), [(b"#!/bin/sh\n", True), (b"\x7fELF", False), (None, False)])
+def test_installed_substitutes_are_recognised(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, content: bytes | None, ours: bool
+) -> None:
+    monkeypatch.setattr(plugin_install, "_program", lambda *_: tmp_path / "plugin")
+    if content:
+        (tmp_path / "plugin").write_bytes(content)
+    assert plugin_install.are_substitutes() is ours
 
 
 def test_our_command_plugin_is_started_by_name_and_place(world: FakeWorld, tmp_path: Path) -> None:
@@ -157,15 +201,8 @@ def test_the_release_is_downloaded_and_verified_without_any_program(
     assert engine_install.step().present()
 
 
-def test_a_failed_download_reports_why(world: FakeWorld, capsys: pytest.CaptureFixture[str]) -> None:
-    world.trouble = urllib.error.URLError("certificate verify failed")
-    engine_install._install()
-    assert "certificate verify failed" in "".join(capsys.readouterr())
-
-
 def test_githubs_rate_limit_does_not_make_the_plugins_need_go(
     world: FakeWorld, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(plugin_install, "reachable", lambda url: "github" not in url)
-    plugin_install.step().needs()
+    monkeypatch.setattr(engine_install, "reachable", lambda url: "github" not in url)
     assert (plugin_install._install(), world.done) == ("the published plugins", [])
