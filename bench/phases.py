@@ -18,7 +18,7 @@ RULES: tuple[tuple[str, tuple[str, ...], tuple[str, ...]], ...] = (
     ("bootstrap", (":ClusterBirth",), ()),
     ("members", ("service:Service", ":SyncedMember", ":AbsentMembers"), ("-settings",)),
     ("sql", (":Database", ":DatabaseUser"), ()),
-    ("program", ("providers:", ":StackReference", ":TopologyGuard", ":TopologySettled"), ()),
+    ("program", ("providers:", ":TopologyGuard", ":TopologySettled"), ()),
 )
 
 

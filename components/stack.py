@@ -18,6 +18,7 @@ from components.galera import Cluster, SqlObjects, SqlObjectsArgs, declare_datab
 from components.galera.tls import demand_tls, trusted_by_clients
 from components.host import EngineSettings, Neighbours, NeighboursArgs
 from components.infrastructure import Infrastructure
+from components.last_outputs import LastOutputs
 from components.load_balancer import declare_load_balancer
 from components.machine import Fleet
 from components.monitoring import declare_monitoring, try_monitoring
@@ -53,10 +54,7 @@ def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Deplo
     gc.set_threshold(50_000)  # outputs live until the program ends, so collections find little
     refuse_hindrances(os.environ)
     safeguards = Safeguards(settings)
-    # The stack's own outputs record what the last deployment achieved.
-    here = f"{pulumi.get_organization()}/{pulumi.get_project()}/{settings.stack}"
-    hidden = pulumi.ResourceOptions(additional_secret_outputs=["outputs", "secretOutputNames"])  # from diffs
-    deployed = pulumi.StackReference("deployed", here, hidden)
+    deployed = LastOutputs(settings)
     fleet = (
         existing_fleet(settings) if settings.config.servers.existing else ordered_fleet(settings, deployed)
     )

@@ -6,19 +6,21 @@ from typing import Any
 import grpc  # type: ignore[import-untyped]
 import pulumi
 from pulumi.runtime.proto import resource_pb2
-from pulumi.runtime.rpc import deserialize_properties_unwrap_secrets
+from pulumi.runtime.rpc import deserialize_properties, is_rpc_secret, unwrap_rpc_secret
 from pulumi.runtime.settings import get_monitor
 
 from settings import changes, default_tls, existing, running, site_privileges, stored
 
+STACK = "pulumi:pulumi:Stack"
 _READ_STATE = "pulumi:pulumi:readStackResourceOutputs"
 _GUEST = "pulumi-python:dynamic/softlayer:VirtualGuest"
-_TELLING = {"pulumi:pulumi:Stack", _GUEST, "pulumi-python:dynamic/ssh:HostKey", changes.RECORD}
+_TELLING = {STACK, _GUEST, "pulumi-python:dynamic/ssh:HostKey", changes.RECORD}
 
 
 def deployed_resources() -> list[dict[str, Any]]:
     """The resources of the state, with outputs only for the types that the program reads.
 
+    The outputs are decrypted, and `secretNames` lists those that contain a secret.
     `pulumi.runtime.invoke` would make the same call, but deserialize the whole state, which costs 0.1 s in
     each run. Raises `pulumi.RunError`.
     """
@@ -38,14 +40,15 @@ def deployed_resources() -> list[dict[str, Any]]:
     resources: list[dict[str, Any]] = []
     for urn, resource in state.items():
         kind = resource.struct_value.fields["type"].string_value
-        outputs: Any = {}
+        stored_outputs: Any = {}
         # Each TELLING is the set of resource types that its module reads.
         is_read = kind in running.TELLING | default_tls.TELLING | existing.TELLING | _TELLING
         if is_read or kind in site_privileges.TELLING or stored.TELLING.search(urn):
-            outputs, _ = deserialize_properties_unwrap_secrets(
-                resource.struct_value.fields["outputs"].struct_value
-            )
-        resources.append({"urn": urn, "type": kind, "outputs": outputs})
+            fields = resource.struct_value.fields["outputs"].struct_value
+            stored_outputs = deserialize_properties(fields, keep_internal=True)
+        outputs = {name: unwrap_rpc_secret(value) for name, value in stored_outputs.items()}
+        secret_names = [name for name, value in stored_outputs.items() if is_rpc_secret(value)]
+        resources.append({"urn": urn, "type": kind, "outputs": outputs, "secretNames": secret_names})
     return resources
 
 

@@ -16,7 +16,7 @@ from tools.terminal.layout import Part, Table
 #: Pulumi's marker for a value that is not known yet.
 UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 _REPLACING = frozenset({"replace", "create-replacement", "delete-replaced", "import-replacement"})
-_QUIET = frozenset({"same", "read", "refresh", "discard-replaced", "read-discard"})
+_QUIET = frozenset({"same", "read", "refresh", "discard", "discard-replaced", "read-discard"})
 _MARKS = {"create": "+", "update": "~", "replace": "±", "delete": "-"}
 _WORDS = {"create": "new", "update": "changed", "replace": "replaced", "delete": "deleted"}
 _OF_EXISTING = {

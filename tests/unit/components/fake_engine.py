@@ -135,19 +135,6 @@ class FakeEngine(mocks.MockMonitor):
             self.registered[urn] = made
         return resource_pb2.RegisterResourceResponse(urn=urn, id=made.id, object=encoded(made.outputs))
 
-    def ReadResource(self, request: Any) -> Any:  # noqa: N802
-        """A stack's reference to itself: what the last run gave out."""
-        assert request.type == "pulumi:pulumi:StackReference", request.type
-        assert request.id == f"{ORGANIZATION}/{PROJECT}/{self.stack}"
-        known = self.previous.outputs if self.previous else {}
-        state = {
-            "name": request.id,
-            "outputs": known,
-            "secretOutputNames": [key for key, value in known.items() if isinstance(value, Secret)],
-        }
-        urn = self._urn(request.parent, request.type, request.name)
-        return resource_pb2.ReadResourceResponse(urn=urn, properties=encoded(state))
-
     def Invoke(self, request: Any) -> Any:  # noqa: N802
         """The program's question after its own state: what the last run left there."""
         assert request.tok == "pulumi:pulumi:readStackResourceOutputs", request.tok

@@ -7,6 +7,7 @@ import pulumi
 import pytest
 
 from components import offer
+from components.last_outputs import LastOutputs
 from components.server_plan import server_identity
 from components.stack import deploy
 from providers.softlayer.costs import Moves
@@ -58,9 +59,7 @@ def test_a_preview_shows_what_would_be_ordered_and_an_up_does_not(
         topology = TopologyArgs(
             servers=[server_identity(server) for server in settings.servers], managers=3, members=[]
         )
-        offer.show_offer(
-            settings, topology, pulumi.StackReference("deployed", "organization/galera-swarm/dev")
-        )
+        offer.show_offer(settings, topology, LastOutputs(settings))
 
     run(program, previous=before, preview=preview)
     names = [f"db-{number}.sandbox.test" for number in (1, 2, 3)]

@@ -47,8 +47,6 @@ class FakeHetzner(mocks.Mocks):
             return str(number), {**args.inputs, "ipv4Address": address, "ipv4_address": address}
         if args.typ.startswith("hcloud:"):
             return "7", args.inputs
-        if args.typ == "pulumi:pulumi:StackReference":
-            return args.name, {"outputs": {}, "secretOutputNames": []}
         if args.typ.endswith(":Revisions"):
             return args.name, {"revisions": args.inputs.get("now")}
         if pulumi.runtime.is_dry_run():
