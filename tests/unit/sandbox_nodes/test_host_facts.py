@@ -63,12 +63,13 @@ def test_a_full_machine_tries_the_capabilities_before_privileged() -> None:
 
 
 def test_where_the_engine_lacks_capabilities_privileged_is_not_tried() -> None:
-    (only,) = candidates(replace(GOOD, missing_capabilities=frozenset({"SYS_RESOURCE"})))
-    assert only.withheld == ("SYS_RESOURCE", "SYS_TIME")
+    old_docker, new_docker = candidates(replace(GOOD, missing_capabilities=frozenset({"SYS_RESOURCE"})))
+    assert (old_docker.withheld, old_docker.privileged) == (("SYS_RESOURCE", "SYS_TIME"), False)
+    assert (new_docker.withheld, new_docker.privileged) == (("SYS_TIME",), False)
 
 
 def test_capabilities_that_an_old_engine_may_not_know_are_also_tried_unnamed() -> None:
-    first, second = candidates(replace(GOOD, missing_capabilities=frozenset({"SYS_RESOURCE", "BPF"})))
+    first, second, _ = candidates(replace(GOOD, missing_capabilities=frozenset({"SYS_RESOURCE", "BPF"})))
     assert first.withheld == ("BPF", "SYS_RESOURCE", "SYS_TIME")
     assert second.withheld == ("SYS_RESOURCE", "SYS_TIME")
 
