@@ -20,6 +20,7 @@ from galera_swarm import pin
 from galera_swarm.pin import File
 
 _PACKAGE = Path(__file__).resolve().parent
+FIRST_UNTESTED_PULUMI = "3.273"
 #: Python runs this file at its start. Pulumi's language host calls the engine on 127.0.0.1 before it loads
 #: the program, and gRPC would send these calls to a proxy. No other process is affected.
 PROXY_EXCEPTION = {
@@ -63,6 +64,20 @@ def pack(program: Mapping[str, File], version: str) -> Wheel:
             entry.external_attr = (0o100755 if file.executable else 0o100644) << 16
             archive.writestr(entry, file.content, zipfile.ZIP_DEFLATED)
     return Wheel(name, content.getvalue())
+
+
+def version_ranges(requirements: str) -> list[str]:
+    """The pinned dependencies as ranges, except pip, which only the Pulumi engine needs.
+
+    Later versions of the same major release are allowed. Pulumi's SDK ends at the newest tested version,
+    because `settings/deployed.py` and `providers/forced_replacement.py` use its internals.
+    """
+    ranges = []
+    for name, version, major in re.findall(r"^([\w-]+)==((\d+)\.\S+)$", requirements, re.MULTILINE):
+        limit = FIRST_UNTESTED_PULUMI if name == "pulumi" else int(major) + 1
+        if name != "pip":
+            ranges.append(f"{name}>={version},<{limit}")
+    return ranges
 
 
 def _metadata(version: str, requirements: str, files: Mapping[str, File]) -> dict[str, File]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import sys
 import tempfile
 from pathlib import Path
@@ -53,13 +52,9 @@ class CarriedFiles(BuildHookInterface):  # type: ignore[misc]
 
 
 class Pieces(MetadataHookInterface):  # type: ignore[misc]
-    """Defines the extra `pieces`: the program's dependencies, in the tested versions or later ones."""
+    """Defines the extra `pieces`, for users' own Pulumi programs."""
 
     def update(self, metadata: dict[str, Any]) -> None:
-        """Take them from requirements.txt, except pip, which only the Pulumi engine needs."""
-        pinned = re.findall(
-            r"^([\w-]+)==((\d+)\.\S+)$", (Path(self.root) / "requirements.txt").read_text(), re.M
-        )
-        metadata["optional-dependencies"] = {
-            "pieces": [f"{name}>={least},<{int(major) + 1}" for name, least, major in pinned if name != "pip"]
-        }
+        """Derive it from requirements.txt."""
+        requirements = (Path(self.root) / "requirements.txt").read_text()
+        metadata["optional-dependencies"] = {"pieces": packing.version_ranges(requirements)}

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from galera_swarm import carried, pin, projects, record, renewal, thin
+from galera_swarm import carried, packing, pin, projects, record, renewal, thin
 from galera_swarm.errors import CommandError
 from tests.unit.galera_swarm.repository import FILES, put, tree
 
@@ -249,3 +249,8 @@ def test_new_offers_the_sandbox_first_only_to_a_user_who_can_run_it(
     monkeypatch.setattr("os.geteuid", lambda: user)
     projects.new(tmp_path / "db", None, "1.0.0")
     assert f"/db\n  {first}" in capsys.readouterr().out
+
+
+def test_a_users_own_program_gets_later_versions_but_only_a_tested_pulumi() -> None:
+    requirements = "-c constraints.txt\npulumi==3.260.0\npulumi-docker==5.2.0\n# why\npip==26.3\n"
+    assert packing.version_ranges(requirements) == ["pulumi>=3.260.0,<3.273", "pulumi-docker>=5.2.0,<6"]
