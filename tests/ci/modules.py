@@ -6,6 +6,8 @@ from dataclasses import dataclass
 STORY = "tests/e2e/test_story.py"
 #: Always runs after the story, with the machine to itself.
 SOAK = "tests/e2e/test_soak.py"
+#: Always runs after the soak, with the machine to itself: the README on a fresh Debian 13.
+README = "tests/e2e/test_readme.py"
 #: The rotation has this many shifts. The number is prime: landings that each advance the rotation by two or
 #: three turns still reach every shift.
 SHIFTS = 41
@@ -150,7 +152,7 @@ MODULES = (
     Module("galera_service/backup_uploads", 3, 32, _AGENT),
     Module("galera_service/backup_continuity", 11, 29, _AGENT),
     Module("galera_service/backup_degraded", 8, 34, "services/backup/ tests/e2e/galera_service/faketime/"),
-    Module("galera_service/clock_jumps", 7, 39, "services/backup/backup_agent/clocks.py"),
+    Module("galera_service/clock_jumps", 7, 38, "services/backup/backup_agent/clocks.py"),
     Module(
         "galera_service/backup_exact",
         12,
@@ -359,6 +361,7 @@ MODULES = (
     Module("aged", 7, 38, "providers/swarm/node_certificates.py"),
     Module("power_cut", 2, 13, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
     Module("new_repository", 6, 19, "components/backup/ components/swarm_service.py"),
+    Module("readme_elsewhere", 40, 39, "README.md tests/e2e/fresh_machine.py", alone=True),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),
     Module(
         "make",

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field, replace
 from tests.ci.plan import LANES, Job, take
 
 #: Only the rotation's jobs start later than this. All limits count from the start of `.ci/run`.
-LATEST_START_MINUTES = 48
+LATEST_START_MINUTES = 58
 #: What still runs then is interrupted and has failed. CI itself is ended at 90 minutes, without a report.
 DEADLINE_MINUTES = 84
 #: A job starts only if it would meet the deadline at this multiple of its expected duration,

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.ci.modules import MODULES, SHIFT_MINUTES, SHIFTS, SOAK, STACK_MINUTES, STORY, Module
+from tests.ci.modules import MODULES, README, SHIFT_MINUTES, SHIFTS, SOAK, STACK_MINUTES, STORY, Module
 from tests.ci.plan import LANES, Plan
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -13,7 +13,7 @@ ROOT = Path(__file__).resolve().parents[3]
 
 def test_every_module_is_in_the_table_once() -> None:
     found = [str(file.relative_to(ROOT)) for file in (ROOT / "tests" / "e2e").rglob("test_*.py")]
-    listed = [STORY, SOAK, *(module.path for module in MODULES)]
+    listed = [STORY, SOAK, README, *(module.path for module in MODULES)]
     assert sorted(listed) == sorted(found), "each end-to-end module needs one line in tests/ci/modules.py"
 
 

@@ -47,8 +47,8 @@ def test_a_bad_end_is_a_failure(program: str, seconds: float, counts: str) -> No
     ("candidate", "elapsed", "slowdown", "starts"),
     [
         (job("a"), 15, 1, True),
-        (job("a"), 49, 1, False),
-        (job("a", due=True), 49, 1, True),
+        (job("a"), 59, 1, False),
+        (job("a", due=True), 59, 1, True),
         (job("a", 30, due=True), 15, 1, True),
         (job("a", 30, due=True), 30, 2, False),
         (job("a", 2), 35, 3, True),

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.ci.modules import MODULES, SOAK
+from tests.ci.modules import MODULES, README, SOAK
 
 ROOT = Path(__file__).resolve().parents[3]
 FAKE_MAKE = """echo "make $1" >>calls
@@ -84,7 +84,9 @@ def test_it_runs_what_it_planned_and_accounts_for_every_module(checkout: Path) -
     assert calls.startswith("make setup\n-m sandbox down --others\nmake lint\nmake test\nmake test-story\n")
     assert calls.endswith("-m sandbox down\n")
     assert (
-        paths(lines, "ran") == {SOAK, *paths(planned, " ")} == paths(calls.splitlines(), "python -m pytest")
+        paths(lines, "ran")
+        == {SOAK, README, *paths(planned, " ")}
+        == paths(calls.splitlines(), "python -m pytest")
     )
     assert paths(lines, "left") == {module.path for module in MODULES} - paths(lines, "ran")
     assert lines[-1] == f"{106 + calls.count('-m pytest')} passed, 0 failed, 2 skipped"
@@ -155,7 +157,9 @@ def test_a_complete_run_repeats_only_what_has_not_passed_on_the_same_source(chec
     program(checkout / "bin/make", FAKE_MAKE + "echo '1 passed in 1.00s'\n")
     status, shown, calls = complete(checkout, fails=CHANGED)
     assert (status, calls[0], calls[-2:]) == (1, "make test", ["make faults", "make test-vm"])
-    assert paths(calls, "python") == {module.path for module in MODULES if "percona" not in module.name}
+    assert paths(calls, "python") == {README} | {
+        module.path for module in MODULES if "percona" not in module.name
+    }
     assert f"{CHANGED}: FAILED" in shown
     assert "make test: passed WITH SKIPS (" in shown
     assert "make faults: passed (" in shown
