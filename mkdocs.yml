@@ -53,6 +53,7 @@ nav:
       - how-to/upgrade-docker.md
       - how-to/softlayer.md
       - how-to/project.md
+      - how-to/pulumi.md
       - how-to/update.md
       - how-to/team.md
       - how-to/homogeneous.md

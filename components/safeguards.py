@@ -13,6 +13,7 @@ from pydantic import SecretStr
 
 from components.data_guard import guard_data
 from components.own_volumes import guard_volumes
+from components.renamed_resources import rename_check
 from components.server import Server
 from components.swarm_service import SwarmService
 from providers.destroy_guard import DestroyGuard, DestroyGuardArgs
@@ -63,6 +64,9 @@ class Safeguards:
             guard_volumes(args.resource.args, self._settings)
         if name in self._deployed and type(args.resource).__module__.startswith("providers."):
             props = {**props, DEPLOYED_AS: name}
+        is_new = name not in self._deployed and not self._is_finished
+        if is_new and (check := rename_check(self._settings, name, self._removed)):
+            opts = pulumi.ResourceOptions.merge(opts, check)
         if self._hooks and isinstance(args.resource, pulumi.CustomResource):
             opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hooks=self._hooks))
         if pulumi.runtime.is_dry_run() and not self._is_finished and (hidden := self._hidden(args)):

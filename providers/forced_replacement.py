@@ -52,7 +52,8 @@ def _check(provider: Any, check: Callable[..., CheckResult], olds: Any, news: di
     elif name and not provider.REPLACEABLE and not _is_expected(name):
         reason = (
             "a forced replacement could lose data or access, and is refused; change the stack's settings"
-            " instead, or to repair the resource, run `galera-swarm refresh` and then `up` without --replace"
+            " instead, or to repair the resource, run `galera-swarm refresh` and then `up` without --replace."
+            " If it is tainted, first run `pulumi state untaint --all`"
         )
         return CheckResult(inputs, [CheckFailure("", reason)])
     return check(provider, olds, inputs)

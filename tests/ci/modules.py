@@ -344,6 +344,7 @@ MODULES = (
     Module(
         "plain_pulumi", 10, 23, "components/safeguards.py providers/destroy_guard.py providers/lock/plain"
     ),
+    Module("pulumi_commands", 7, 40, "components/last_outputs.py components/renamed_ settings/deployed.py"),
     Module("forced_replacement", 1, 26, "providers/forced_replacement.py providers/stateless.py"),
     Module("hardening", 16, 25, "status/addresses.py status/faults.py client/declared.py operations/repair/"),
     Module("preview", 8, 36, "operations/repair/ operations/lifecycle/up.py status/after_up.py"),

@@ -7,7 +7,6 @@ import json
 import os
 import shutil
 import signal
-import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
@@ -21,62 +20,25 @@ from operations.state_copy.reach import enter_all
 from providers.lock.server_lock import ServerLock
 from providers.lock.servers import servers_of
 from tests.e2e.cloud import sandbox
-from tests.e2e.ledger import ask, endpoints_of
-from tests.e2e.stack import ROOT, EngineRun, Stack, dev_config
-from tools.environment import for_the_engine, stack_environment
+from tests.e2e.plain_pulumi import (
+    NOW,
+    configure,
+    deploy_one_server,
+    environment,
+    file_of,
+    has_user,
+    objects,
+    pulumi,
+    remove,
+    run,
+    sql,
+    state,
+)
+from tests.e2e.stack import ROOT, EngineRun
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200), pytest.mark.usefixtures("environments")]
 
 PROD, LIVE, STAGING, COPY = NAMES = [f"test-plain-{one}" for one in ("prod", "live", "staging", "copy")]
-NOW = ("--yes", "--skip-preview", "--suppress-outputs")
-
-
-def environment() -> dict[str, str]:
-    return for_the_engine(stack_environment("dev")) | {"GALERA_SWARM_BACKEND": "file"}
-
-
-def run(*command: str, fails: bool | None = False, **variables: str) -> str:
-    done = subprocess.run(
-        command,
-        cwd=ROOT,
-        env=environment() | variables,
-        input="",
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        check=False,
-    )
-    assert fails in (None, done.returncode != 0), done.stdout
-    return done.stdout
-
-
-def pulumi(stack: str, *words: str, **options: Any) -> str:
-    return run("pulumi", *words, "--stack", stack, **options)
-
-
-def configure(stack: str, key: str, value: str, *options: str) -> None:
-    pulumi(stack, "config", "set", "--path", key, value, *options)
-
-
-def file_of(stack: str) -> Path:
-    return ROOT / f"Pulumi.{stack}.yaml"
-
-
-def state(stack: str) -> Any:
-    return json.loads(pulumi(stack, "stack", "export"))["deployment"]
-
-
-def objects(stack: str) -> set[tuple[str, str]]:
-    return {(one["urn"], one.get("id")) for one in state(stack).get("resources") or ()}
-
-
-def sql(stack: str, statement: str) -> Any:
-    outputs = json.loads(pulumi(stack, "stack", "output", "--json", "--show-secrets"))
-    return ask(endpoints_of(outputs)[0], outputs["databaseRootPassword"], statement)
-
-
-def has_user(stack: str) -> bool:
-    return bool(sql(stack, "SELECT 1 FROM mysql.user WHERE user = 'demo'"))
 
 
 def empty_backend(directory: Path) -> dict[str, Any]:
@@ -85,22 +47,11 @@ def empty_backend(directory: Path) -> dict[str, Any]:
 
 @pytest.fixture(scope="module")
 def environments(running_sandbox: None) -> Iterator[None]:
-    config = dev_config()
-    config["servers"] |= {"count": 1, "hostnamePrefix": "plainly"}
-    Stack(PROD, file_of(PROD), config).set("servers.protect", False)
     try:
-        pulumi(PROD, "stack", "init", "--no-select")
-        pulumi(PROD, "up", *NOW)
+        deploy_one_server(PROD, "plainly")
         yield
     finally:
-        for name in (one for one in NAMES if file_of(one).exists()):
-            pulumi(name, "state", "unprotect", "--all", "--yes", fails=None)
-            pulumi(name, "destroy", *NOW, fails=None)
-            pulumi(name, "stack", "rm", "--yes", "--force", fails=None)
-        for name in NAMES:
-            file_of(name).unlink(missing_ok=True)
-            (ROOT / ".pulumi-state" / "config" / file_of(name).name).unlink(missing_ok=True)
-            shutil.rmtree(ROOT / ".secrets" / name, ignore_errors=True)
+        remove(*NAMES)
         sandbox("plain", "remove", STAGING)
 
 
@@ -180,7 +131,7 @@ def test_a_rename_changes_no_key_and_no_service() -> None:
     pulumi(PROD, "stack", "rename", LIVE)
     steps = json.loads(pulumi(LIVE, "preview", "--json"))["steps"]
     changed = {one["urn"].rpartition("::")[2] for one in steps if one["op"] not in ("same", "read")}
-    assert changed - {"deployed"} == {"destroy-guard"}
+    assert changed == {"destroy-guard"}
     assert not (ROOT / ".secrets" / LIVE).exists()
 
 
@@ -237,7 +188,7 @@ def test_the_copy_lacks_a_personal_key_and_a_plain_change_outdates_it(tmp_path: 
 def test_a_killed_run_leaves_no_lock() -> None:
     command = ["tools/run", "pulumi", "up", *NOW, "--stack", LIVE]
     killed = EngineRun(command, environment())
-    killed.wait_for("the program's start", lambda: killed.has_printed("StackReference"))
+    killed.wait_for("the program's start", lambda: killed.has_printed("galera-swarm:"))
     killed.kill(signal.SIGKILL)
     assert "without the lock" not in run(*command)
 

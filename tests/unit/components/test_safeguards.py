@@ -1,5 +1,6 @@
 """What the program gives plain Pulumi, so that it refuses what would lose data."""
 
+import copy
 import importlib
 import json
 from contextlib import nullcontext
@@ -64,6 +65,18 @@ def test_each_provider_learns_that_its_resource_is_deployed_and_stores_nothing_o
         assert (DEPLOYED_AS in one.inputs) == (one.provider_instance is not None), one.urn
         assert DEPLOYED_AS not in one.checked
     assert touched(engine) == {}
+
+
+@pytest.mark.parametrize("kind", ["VirtualGuest", "SwarmInit", "Authority", "RandomPassword", "Database"])
+def test_a_resource_that_was_renamed_in_the_state_is_neither_created_again_nor_deleted(
+    stacks: Stacks, kind: str
+) -> None:
+    before = copy.copy(again(stacks, None, {}))
+    urn = next(urn for urn in before.registered if f":{kind}::" in urn)
+    before.registered = dict(before.registered)
+    before.registered[f"{urn}-renamed"] = replace(before.registered.pop(urn), urn=f"{urn}-renamed")
+    with pytest.raises(pulumi.RunError, match=f"pulumi state rename .*-renamed'? {urn.rpartition('::')[2]}$"):
+        again(stacks, before, {})
 
 
 def test_a_destroy_of_anything_passes_the_guard_first(stacks: Stacks) -> None:
