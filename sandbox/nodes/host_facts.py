@@ -170,7 +170,7 @@ def candidates(facts: HostFacts) -> list[GuestProfile]:
     )
     if not facts.missing_capabilities:
         return [base, replace(base, privileged=True)]
-    # Docker 20.10 must be told to drop what it lacks, except for names that it may not know. Later releases
+    # Docker 20.10 needs --cap-drop for what it lacks, except for names that it may not know. Later releases
     # leave those capabilities out by themselves, and refuse their names.
     known = tuple(name for name in base.withheld if name not in NEWEST_CAPABILITIES)
     available = tuple(name for name in base.withheld if name not in facts.missing_capabilities)

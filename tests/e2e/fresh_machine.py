@@ -159,7 +159,8 @@ class Terminal:
         os.write(self._keyboard, f"{line}\r".encode())
         status, shown = self._await_prompt(seconds)
         print(f"{time.monotonic() - begun:5.0f} s  {line}", file=sys.stderr)
-        assert status == 0, f"`{line}` exited with {status}:\n{shown[-20000:]}"
+        failed_tests = "\n".join(re.findall(r"(?m)^.*\b(?:FAILED|ERROR) tests/.*", shown))
+        assert status == 0, f"`{line}` exited with {status}:\n{shown[-10000:]}\n{failed_tests}"
         return shown
 
     def close(self) -> None:

@@ -84,7 +84,8 @@ def test_without_a_newer_one_the_remedy_is_named(tmp_path: Path, name: str) -> N
 
 def test_make_uses_the_newer_one(tmp_path: Path) -> None:
     python(tmp_path, "old", f'exec "{sys.executable}" -c \'{AS_OLD}\' "$@"')
-    python(tmp_path, "python3.12", f'[ "$1" = -c ] || echo "newer: $*"; exec "{sys.executable}" "$@"')
+    # It has to be newer than any Python in /usr/bin.
+    python(tmp_path, "python3.40", f'[ "$1" = -c ] || echo "newer: $*"; exec "{sys.executable}" "$@"')
     command = ["make", "--no-print-directory", "up", "VERBOSE=perhaps", f"PYTHON={tmp_path / 'old'}"]
     done = subprocess.run(
         command,
