@@ -88,7 +88,10 @@ class Inventory:
 
     @property
     def own(self) -> tuple[Account, ...]:
-        """Older stacks lack the agents' account. Only Pulumi can create that of monitoring."""
+        """Return the stack's own accounts. Older stacks lack the agents' account.
+
+        Only Pulumi can create that of monitoring.
+        """
         has_agent = _AGENT.name in (*self.accounts, *self.declared)
         return (*OWN, *[_AGENT] * has_agent, *[_MONITORING] * (_MONITORING.name in self.accounts))
 
@@ -97,7 +100,7 @@ class Inventory:
         return name in self.databases or self.databases.get(name.lower(), "0") != "0"
 
     def lacks(self, name: str, wanted: Grants) -> str:
-        """Empty if the account exists with at least these privileges."""
+        """Return what the account lacks; empty if it exists with at least these privileges."""
         if name not in self.accounts:
             return "is missing"
         lines = self.grants.get(name, [])
@@ -109,29 +112,32 @@ class Inventory:
         for on, privileges in wanted.items():
             held = has.get(on) or has.get(on.lower(), frozenset())  # lower_case_table_names
             needed = privileges & {"GRANT OPTION"} if "ALL PRIVILEGES" in held else privileges
-            if lacking := {one.replace("REPLICATION CLIENT", "BINLOG MONITOR") for one in needed} - held:
+            if (
+                lacking := {privilege.replace("REPLICATION CLIENT", "BINLOG MONITOR") for privilege in needed}
+                - held
+            ):
                 parts.append(f"{', '.join(sorted(lacking))} on {on}")
         return f"lacks {' and '.join(parts)}" if parts else ""
 
     def faults(self) -> Iterator[tuple[Account, str]]:
-        """Our own accounts that do not work, or will stop working."""
-        for one in self.own:
-            state = self.accounts.get(one.name, "").removeprefix("permanent")
-            wrong = "" if self.failure else state or self.lacks(one.name, one.grants)
-            if error := self.refusals.get(one.name):
-                yield one, f"{wrong or 'cannot log in'} ({error})"
+        """Yield our own accounts that do not work, or will stop working."""
+        for account in self.own:
+            state = self.accounts.get(account.name, "").removeprefix("permanent")
+            wrong = "" if self.failure else state or self.lacks(account.name, account.grants)
+            if error := self.refusals.get(account.name):
+                yield account, f"{wrong or 'cannot log in'} ({error})"
             elif wrong:
-                yield one, wrong
+                yield account, wrong
 
 
 def has_inventory(answer: Answer) -> bool:
-    """Whether the member is a MariaDB server in the cluster, or has refused the login that would tell."""
+    """Return whether the member is a MariaDB server in the cluster, or has refused our login."""
     is_refused = _ACCOUNT_FAULT.search(answer.facts.get("mute", ""))
     return bool(is_refused) or (answer.serves and "MariaDB" in answer.facts.get("version", ""))
 
 
 def literal(name: str) -> str:
-    """USER@HOST for SQL."""
+    """Return USER@HOST for SQL."""
     return "@".join("`" + part.replace("`", "``") + "`" for part in name.rsplit("@", 1))
 
 
@@ -145,11 +151,14 @@ def administer(session: Session | Host, service: str, statements: str, *, before
 
 
 def take_inventory(session: Session | Host, service: str, users: Collection[str] = ()) -> Inventory:
-    """users: the declared accounts, whose grants are read too. Raises SshError."""
+    """Read the member's accounts and databases. `users` are the declared accounts, whose grants are read too.
+
+    Raises SshError.
+    """
     own = (*OWN, _AGENT)
-    names = [*dict.fromkeys([*(one.name for one in own), *users])]
-    grants = "".join(_GRANTS.format(one.encode().hex(), n, literal(one)) for n, one in enumerate(names))
-    logins = "; ".join(f"try_login {one.name.replace('@', ' ')} {one.secret}" for one in own)
+    names = [*dict.fromkeys([*(account.name for account in own), *users])]
+    grants = "".join(_GRANTS.format(name.encode().hex(), n, literal(name)) for n, name in enumerate(names))
+    logins = "; ".join(f"try_login {account.name.replace('@', ' ')} {account.secret}" for account in own)
     statements = f"{_READ}{variables.READ}{POLICIES};\nDELIMITER //\n{grants}"
     done = administer(session, service, statements, before=f"{logins}; {variables.OPTIONS}")
     found: dict[str, dict[str, str]] = defaultdict(dict)

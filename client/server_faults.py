@@ -28,43 +28,46 @@ class Diagnosis:
 
     @property
     def manager(self) -> str | None:
-        """A manager of the stack's swarm. A server that has formed its own swarm reaches fewer of ours."""
-        views = {name: one.nodes for name, one in self.surveys.items()}
+        """Return a manager of the stack's swarm.
+
+        A server that has formed its own swarm reaches fewer of ours.
+        """
+        views = {name: survey.nodes for name, survey in self.surveys.items()}
         ours = {name: sum(n.reachable and SERVER_LABEL in n.labels for n in views[name]) for name in views}
         return max((name for name in views if views[name]), key=ours.__getitem__, default=None)
 
     @property
     def swarm(self) -> Survey:
-        """That manager's survey; an empty one without a leader."""
+        """Return that manager's survey; an empty one without a leader."""
         return self.surveys[self.manager] if self.manager else Survey()
 
     @property
     def clocks(self) -> tuple[Clock, ...]:
-        """The clocks that the servers showed."""
+        """Return the clocks that the servers showed."""
         return tuple(Clock(name, seen.ahead) for name, seen in self.surveys.items() if seen.ahead is not None)
 
     def node_id(self, server: str) -> str:
-        """The node that a server takes itself for."""
+        """Return the node that a server reports as its own."""
         local = self.surveys[server].local
         return local.node_id if local else ""
 
     def leads_another_swarm(self, server: str) -> bool:
-        """Whether a server has a leader although it is apart from the stack's other managers."""
+        """Return whether a server has a leader although it is apart from the stack's other managers."""
         own = self.surveys.get(server, Survey()).nodes
-        reached = ({one.node_id for one in nodes if one.reachable} for nodes in (own, self.swarm.nodes))
+        reached = ({node.node_id for node in nodes if node.reachable} for nodes in (own, self.swarm.nodes))
         return bool(own) and server != self.manager and not set.intersection(*reached)
 
     def nodes_of(self, server: str) -> list[Node]:
-        """A server's present and former nodes, but never a node that another server runs as."""
+        """Return a server's present and former nodes, but never a node that another server runs as."""
         ids = {self.node_id(server), self._recorded(server)}
-        addresses = {one["privateIp"] for one in self.outputs["servers"] if one["hostname"] == server}
-        ids |= {one.node_id for one in self.swarm.nodes if one.address.rpartition(":")[0] in addresses}
+        addresses = {entry["privateIp"] for entry in self.outputs["servers"] if entry["hostname"] == server}
+        ids |= {node.node_id for node in self.swarm.nodes if node.address.rpartition(":")[0] in addresses}
         others = {self.node_id(name) for name in self.surveys if name != server}
-        own = (one for one in self.swarm.nodes if one.node_id in ids or one.server == server)
-        return [one for one in own if one.node_id not in others]
+        own = (node for node in self.swarm.nodes if node.node_id in ids or node.server == server)
+        return [node for node in own if node.node_id not in others]
 
     def findings(self) -> list[Fault]:
-        """Everything that is wrong, by server and gravest first.
+        """Return everything that is wrong, by server and gravest first.
 
         `rejoin` is not advised where it is certain to refuse.
         """
@@ -75,11 +78,13 @@ class Diagnosis:
         return [replace(fault, remedy=Remedy.BY_HAND) if fault in resets else fault for fault in found]
 
     def faults(self) -> list[Fault]:
-        """The findings of broken servers, at most one for each."""
+        """Return the findings of broken servers, at most one for each."""
         return [fault for fault in self.findings() if fault.severity is Severity.BROKEN]
 
     def _recorded(self, server: str) -> str | None:
-        return next(one.get("nodeId") for one in self.outputs["access"]["hosts"] if one["hostname"] == server)
+        return next(
+            host.get("nodeId") for host in self.outputs["access"]["hosts"] if host["hostname"] == server
+        )
 
     def _check(self, name: str) -> list[Fault]:
         node = next((node for node in self.swarm.nodes if node.node_id == self.node_id(name)), None)

@@ -42,7 +42,7 @@ def _exhaustion(disk: Filesystem) -> str:
 
 
 def exhausted(seen: Survey, *holds: str) -> str:
-    """Which of the filesystems with these uses have no space or no inodes."""
+    """Return which of the filesystems with these uses have no space or no inodes."""
     return ", and ".join(
         filter(None, (_exhaustion(disk) for disk in seen.filesystems if disk.holds in holds))
     )
@@ -71,7 +71,10 @@ def low_memory(server: Server) -> str:
 
 
 def _jumps(seen: Survey) -> set[str] | None:
-    """The rules of iptables that lead to Docker's chains or the stack's, as "FROM TO"; None if unknown."""
+    """Return the rules of iptables that lead to Docker's chains or the stack's, as "FROM TO".
+
+    The result is None if unknown.
+    """
     return None if "the rules of iptables" in seen.values("unknown") else set(seen.values("jump"))
 
 

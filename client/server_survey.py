@@ -56,12 +56,12 @@ class Filesystem:
 
     @property
     def space_left(self) -> float:
-        """The free share of its space."""
+        """Return the free share of its space."""
         return self.free_kib / total if (total := self.free_kib + self.used_kib) else 1.0
 
     @property
     def inodes_left(self) -> float:
-        """The free share of its inodes."""
+        """Return the free share of its inodes."""
         return self.free_inodes / self.inodes if self.inodes else 1.0
 
 
@@ -88,37 +88,40 @@ class Survey:
     tasks: Sequence[StuckTask] = ()
 
     def values(self, key: str) -> Sequence[str]:
-        """Every value of a fact."""
+        """Return every value of a fact."""
         return self.facts.get(key, ())
 
     def value(self, key: str) -> str:
-        """The first value of a fact; empty if there is none."""
+        """Return the first value of a fact; empty if there is none."""
         return next(iter(self.values(key)), "")
 
     @property
     def swarm_spec(self) -> Mapping[str, Any]:
-        """The swarm's settings, which only a manager with a leader knows."""
+        """Return the swarm's settings, which only a manager with a leader knows."""
         return (json.loads(self.value("swarm") or "{}").get("Cluster") or {}).get("Spec") or {}
 
     @property
     def awaited_mounts(self) -> str:
-        """The mount points that keep Docker from starting now."""
+        """Return the mount points that keep Docker from starting now."""
         return "" if self.local else ", ".join(self.values("awaited"))
 
 
 def backup_directory(outputs: Outputs, server: str) -> str:
-    """The directory of the backups, if it is on this server."""
+    """Return the directory of the backups, if it is on this server."""
     host, _, path = outputs.get("backup", {}).get("place", "").partition(":")
     return path if host == server and path.startswith("/") else ""
 
 
 def survey(server: Session) -> Survey:
-    """The server's own state and its view of the swarm. Raises SshError."""
+    """Return the server's own state and its view of the swarm. Raises SshError."""
     return with_swarm(server, survey_host(server))
 
 
 def survey_host(server: Session, backups: str = "", *, is_passive: bool = False) -> Survey:
-    """The cheap part, in one command. is_passive: a stopped Docker stays stopped. Raises SshError."""
+    """Survey the cheap part, in one command. With `is_passive`, a stopped Docker stays stopped.
+
+    Raises SshError.
+    """
     values = {"backups": backups, "awaited_mounts": AWAITED_MOUNTS, "passive": "yes" * is_passive}
     head = "".join(f"{name}={shlex.quote(value)}\n" for name, value in values.items())
     return parse_survey(server.run("sh", stdin=head + _SCRIPT.read_text(), timeout_seconds=60).stdout)
@@ -145,7 +148,10 @@ def parse_survey(output: str) -> Survey:
 
 
 def _filesystems(found: Survey) -> list[Filesystem]:
-    """Each one once, under its most important use. `df` prints a dash for a number that is unknown."""
+    """Return each filesystem once, under its most important use.
+
+    `df` prints a dash for a number that is unknown.
+    """
     by_mount: dict[str, Filesystem] = {}
     for holds in ("data", "system", "backups"):
         for *words, mount in (row.split(maxsplit=4) for row in found.values(holds)):
@@ -164,17 +170,19 @@ def with_swarm(server: Session, found: Survey) -> Survey:
     for line in filter(None, done.stdout.split("\n")) if done.ok else ():
         kind, _, text = line.partition(" ")
         listed[kind].append(json.loads(text))
-    names = {one["ID"]: one["Spec"]["Name"] for one in listed["service"]}
+    names = {service["ID"]: service["Spec"]["Name"] for service in listed["service"]}
     return replace(
         found,
         nodes=[*map(parse_node, listed["node"])],
-        services={one["Spec"]["Name"]: one for one in listed["service"]},
+        services={service["Spec"]["Name"]: service for service in listed["service"]},
         tasks=[*stuck_tasks(listed["task"], names)],
     )
 
 
 def stuck_tasks(rows: Sequence[Mapping[str, str]], names: Mapping[str, str]) -> Iterator[StuckTask]:
-    """rows: of `docker service ps`, which lists each slot's newest task first. names: of services, by ID."""
+    """Yield the stuck tasks in the `rows` of `docker service ps`, which lists each slot's newest task first.
+    `names` maps service IDs to names.
+    """
     slots = defaultdict(list)
     for row in rows:
         slots[row["Name"]].append(row)
@@ -182,8 +190,12 @@ def stuck_tasks(rows: Sequence[Mapping[str, str]], names: Mapping[str, str]) -> 
         newest = tasks[0]
         if newest["CurrentState"].startswith(("Running", "Shutdown")) or newest["DesiredState"] == "Remove":
             continue
-        attempts = [one for one in tasks if one["Node"] == newest["Node"]][0 if newest["Error"] else 1 :]
-        error, earlier_error, *_ = [*(one["Error"][1:-1] for one in attempts), "", ""]  # it is in quotes
+        attempts = [task for task in tasks if task["Node"] == newest["Node"]][0 if newest["Error"] else 1 :]
+        error, earlier_error, *_ = [
+            *(attempt["Error"][1:-1] for attempt in attempts),
+            "",
+            "",
+        ]  # it is in quotes
         yield StuckTask(
             service=names[slot.partition(".")[0]],
             node_id=newest["Node"],
