@@ -24,7 +24,7 @@ NOT_RUNNING = Report(blind="the service cluster-checks does not run")
 
 
 def ask_checks(session: Session, service: str) -> Report | None:
-    """None unless the agent runs on this server. Its age is judged by that server's clock."""
+    """Return None unless the agent runs on this server. Its age is judged by that server's clock."""
     command = f'{require_container(service)}; date +%s; timeout 10 docker exec "$c" cat {FILE}'
     done = session.run(command, timeout_seconds=20)
     if not done.ok:
@@ -40,11 +40,13 @@ def ask_checks(session: Session, service: str) -> Report | None:
 
 def newest(reports: Sequence[Report | None]) -> Report:
     """A server that has lost the swarm may still run an agent that was replaced."""
-    return min(filter(None, reports), key=lambda one: (bool(one.blind), -one.time), default=NOT_RUNNING)
+    return min(
+        filter(None, reports), key=lambda report: (bool(report.blind), -report.time), default=NOT_RUNNING
+    )
 
 
 def findings(report: Report) -> Findings:
-    """Its comparisons, in the form in which members report theirs."""
+    """Return its comparisons, in the form in which members report theirs."""
     differences = {**report.schemas.differences, **report.rows.differences}
     return Findings(
         compared_at=int(report.schemas.time) or None,
@@ -55,26 +57,29 @@ def findings(report: Report) -> Findings:
 
 
 def problem(report: Report | None) -> str:
-    """For the first line of the screen. Stacks of earlier releases, and Percona's, have no report."""
+    """Return the problem for the first line of the screen.
+
+    Stacks of earlier releases, and Percona's, have no report.
+    """
     if report and report.blockage:
         return "writes do not commit"
     return "writes cannot be checked" if report and report.blind else ""
 
 
 def lapse(report: Report | None) -> str:
-    """For the first line too: a comparison that cannot run says nothing about the members."""
+    """Report an overdue comparison in the first line too: one that cannot run proves nothing."""
     has_lapsed = report and report.size > 1 and (report.is_failing or "schemas" in report.overdue)
     return "the members are not being compared" if has_lapsed else ""
 
 
 def shortage(report: Report | None) -> str:
-    """For the first line too: the server-wide limits at which new work fails."""
-    limits = {one.limit for one in report.used_up} if report else set()
+    """Return the server-wide limits at which new work fails, for the first line of the screen."""
+    limits = {column.limit for column in report.used_up} if report else set()
     return ", ".join(f"{limit} is used up" for limit in sorted(limits))
 
 
 def paragraphs(report: Report) -> Iterator[Text]:
-    """The last comparison of rows, then what needs the operator."""
+    """Yield the last comparison of rows, then what needs the operator."""
     rows = report.rows
     if rows.time and not rows.differences:
         end = f", but {len(rows.skipped)} tables could not be read:" if rows.skipped else "."
@@ -116,7 +121,7 @@ def paragraphs(report: Report) -> Iterator[Text]:
 
 
 def checks_json(report: Report | None) -> dict[str, Any] | None:
-    """The key `checks` of `status --json`."""
+    """Return the key `checks` of `status --json`."""
     if report is None:
         return None
     return {
@@ -130,5 +135,5 @@ def checks_json(report: Report | None) -> dict[str, Any] | None:
             {"kind": broken.kind, "name": broken.name, "definer": broken.definer}
             for broken in report.broken_definers
         ],
-        "limitsUsedUp": [asdict(one) for one in report.used_up],
+        "limitsUsedUp": [asdict(column) for column in report.used_up],
     }
