@@ -162,7 +162,10 @@ class Monitoring(pulumi.ComponentResource):
         )
 
     def _node_exporter(self, name: str, host: ServiceHost) -> None:
-        """node_exporter. Any container sees the CPUs and memory; each disk needs a mounted directory."""
+        """Declare node_exporter.
+
+        Any container sees the CPUs and memory; each disk needs a mounted directory.
+        """
         system = {"type": "none", "o": "bind,ro", "device": _ON_SYSTEM_DISK}
         self._service(
             name,
@@ -179,7 +182,7 @@ class Monitoring(pulumi.ComponentResource):
         )
 
     def _mysqld_exporter(self) -> SwarmService:
-        """One mysqld_exporter for all members. One per member would cost more and report the same."""
+        """Declare one mysqld_exporter for all members. One per member would cost more and report the same."""
         authority = self._args.members_authority
         trusted = (
             [] if authority is None else [self._config_file("members-authority", config.AUTHORITY, authority)]
@@ -215,7 +218,7 @@ class Monitoring(pulumi.ComponentResource):
         )
 
     def _facts(self) -> pulumi.Output[str]:
-        """Rules with the expiry of the certificates declared so far. The CA may issue more later."""
+        """Return rules with the expiry of the certificates declared so far. The CA may issue more later."""
         ends = {**self._args.certificates, **(self._args.authority.ends if self._args.authority else {})}
         return pulumi.Output.all(*ends.values()).apply(
             lambda known: config.facts(dict(zip(ends, known, strict=True)))
@@ -249,7 +252,10 @@ class Monitoring(pulumi.ComponentResource):
         )
 
     def _grafana(self, image: pulumi.Input[str]) -> None:
-        """Grafana. Its volume holds what users create in it; the rest is provisioned at each start."""
+        """Declare Grafana.
+
+        Its volume holds what users create in it; the rest is provisioned at each start.
+        """
         args = self._args
         key = made_password(f"{self._name}-grafana-key", self._child)
         source = self.password.apply(lambda password: grafana.source(_PROMETHEUS, password))
@@ -277,7 +283,7 @@ class Monitoring(pulumi.ComponentResource):
         )
 
     def _scrape_credentials(self) -> list[SwarmFile]:
-        """Credentials for the scrape targets that require them."""
+        """Return the credentials for the scrape targets that require them."""
         args, files = self._args, list[SwarmFile]()
         if args.balancer_password is not None:
             files.append(self._secret_file("stats-password", config.STATS_WORD, args.balancer_password))
@@ -296,5 +302,5 @@ class Monitoring(pulumi.ComponentResource):
 
 
 def made_password(name: str, opts: pulumi.ResourceOptions) -> pulumi.Output[str]:
-    """A generated password, as a secret."""
+    """Return a generated password, as a secret."""
     return RandomPassword(name, RandomPasswordArgs(), opts).result

@@ -98,7 +98,7 @@ def _daemon_settings(server: Contact, settings: Settings) -> Iterator[Finding]:
 
 def encryption(servers: Sequence[Contact], settings: Settings) -> Iterator[Finding]:
     """With an encrypted network, require Docker releases with the same IPsec keys, and warn of firewalld."""
-    versions = {one.name: one.facts.docker_version for one in servers if one.facts.docker_version}
+    versions = {server.name: server.facts.docker_version for server in servers if server.facts.docker_version}
     for name in docker_releases.cut_off_by_encryption(versions) if settings.network.encrypted else ():
         problem = "its release cannot share an encrypted network with the other servers' releases"
         yield Finding(name, "Docker", problem, "upgrade it to 29.2.1 or newer")
