@@ -124,7 +124,7 @@ class Balancers:
         eventually("checks", asked_since)
 
     def statistics(self) -> str:
-        """The first one's `show stat`."""
+        """Return the first one's `show stat`."""
         return self._command("show stat")
 
     def _command(self, text: str) -> str:
@@ -148,7 +148,7 @@ class Balancers:
             self._command(";".join(f"set weight reader/{name} 1" for name in others))
 
     def servers(self, backend: str) -> dict[str, bool]:
-        """The addresses in a backend of the first one, and whether each has passed its health check."""
+        """Return the addresses in a backend of the first one, and whether each is healthy."""
         table = self.statistics().removeprefix("# ")
         return {
             row["addr"].partition(":")[0]: row["check_status"].endswith("L7OK")
@@ -157,7 +157,7 @@ class Balancers:
         }
 
     def shown(self) -> dict[str, list[str]]:
-        """The first page of the first one's statistics: names under each title."""
+        """Return the first page of the first one's statistics: names under each title."""
         keys = urllib.request.HTTPPasswordMgrWithDefaultRealm()
         page = f"http://{self.endpoints[0].host}:{STATS_PORT}/"
         keys.add_password(None, page, STATS_USER, PASSWORD)

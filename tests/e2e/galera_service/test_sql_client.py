@@ -113,7 +113,9 @@ def test_the_interactive_shell_reads_them_through_a_local_client(
     assert run(None)[0] == 0
     eventually("the output", lambda: bool(select.select([terminal], [], [], 0)[0]))
     shown = os.read(terminal, 65536).decode()
-    assert [one for one in ("galera-1 [d]>", "body: from a part", "root@localhost") if one not in shown] == []
+    assert [
+        text for text in ("galera-1 [d]>", "body: from a part", "root@localhost") if text not in shown
+    ] == []
 
 
 def test_set_global_is_named_with_its_option_until_it_is_set_back(run: Run) -> None:

@@ -132,7 +132,7 @@ def test_a_locked_disk_is_named_and_not_taken_for_a_swarm_without_a_leader(serve
     now = ask_stack(outputs())
     assert not now.problems
     assert "db-1: Docker waits for /var/lib/docker. Attach or unlock" in "".join(shown(outputs(), now))
-    assert [one.state for one in now.members] == ["unreachable", "Synced", "Synced"]
+    assert [member.state for member in now.members] == ["unreachable", "Synced", "Synced"]
     assert now.answering == set(HOSTS)
 
 
@@ -162,7 +162,7 @@ def test_differences_and_lost_votes(
     monkeypatch.setattr(DeployedStack, "all_outputs", lambda _stack, **_: outputs())
     assert status_of([]) == code
     text = " ".join(capsys.readouterr().out.split())
-    assert [one for one in words if one not in text] == []
+    assert [word for word in words if word not in text] == []
     assert status_of(["--json"]) == code
     assert json.loads(capsys.readouterr().out)["problems"] == ["consistency"][:code]
     assert status_of(["--members"]) == 0
