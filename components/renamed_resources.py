@@ -43,4 +43,7 @@ def rename_check(
                 raise pulumi.RunError(message)
         return []
 
-    return pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(name).apply(check))
+    # An error before the stack is registered makes the SDK stop a gRPC server that is still starting, which
+    # crashes the program without a message.
+    stack = pulumi.runtime.get_root_resource()
+    return stack and pulumi.ResourceOptions(depends_on=stack.urn.apply(check))
