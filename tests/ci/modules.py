@@ -297,7 +297,7 @@ MODULES = (
     Module("galera_stack/upgrade", 12, 6, f"{_members('server/upgrade')} providers/galera/upgrade_path.py"),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
     Module("existing_servers", 11, 22, _EXISTING),
-    Module("login_habits", 9, 39, "providers/ssh/remote_command.py providers/ssh/path/ tools/proxies.py"),
+    Module("login_habits", 9, 32, "providers/ssh/remote_command.py providers/ssh/path/ tools/proxies.py"),
     Module("first_use", 16, 26, _FIRST_USE),
     Module(
         "existing_repairs",
