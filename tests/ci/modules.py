@@ -145,7 +145,7 @@ MODULES = (
         23,
         f"{_members('server/slow_log')} settings/logs.py operations/shell/logs.py",
     ),
-    Module("galera_service/aerospike_alerts", 2, 32, "components/aerospike/ services/aerospike/"),
+    Module("galera_service/aerospike_alerts", 2, 1, "components/aerospike/ services/aerospike/"),
     Module("galera_service/authority", 4, 0, _members("server/tls", "transfer/wsrep_sst")),
     Module("galera_service/backup", 9, 1, f"{_AGENT} operations/backup/"),
     Module("galera_service/backup_bucket", 3, 2, _AGENT),
