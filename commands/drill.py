@@ -16,9 +16,10 @@ def _drill(options: Namespace) -> int:
     from operations.drill.access import Access
     from operations.drill.plan import plan, warning
     from operations.drill.run import drill
-    from operations.last_copy import in_memory
+    from operations.last_copy import volatile_data
     from operations.patch.rolling import SETTLE_SECONDS, await_ready
     from settings.default_tls import member_environments
+    from settings.last_copy import judge_restart
     from status.readiness import Watch
 
     stack = stack_of(options)
@@ -27,7 +28,9 @@ def _drill(options: Namespace) -> int:
     await_ready(lambda: watch.fitness(stack.name), SETTLE_SECONDS)
     access = Access(outputs, outputs["databaseRootPassword"])
     environments = member_environments(stack.resources())
-    only_copy = min(in_memory(stack, outputs, only_copy=True).values(), default="")
+    # The plan itself keeps a copy of the members' data.
+    records = [one for one in volatile_data(stack, outputs) if one.kind == "aerospike"]
+    only_copy = max(judge_restart(records, [one["hostname"]]).lost for one in outputs["servers"])
     steps = plan(
         outputs, environments, safe=options.safe, logs_commits=access.logs_commits(), only_copy=only_copy
     )

@@ -13,7 +13,7 @@ def _patch(options: Namespace) -> None:
     from client.hosts import hosts
     from client.readiness import fragile
     from operations.deploy.engine_run import EngineStack
-    from operations.last_copy import only_copies
+    from operations.last_copy import volatile_data
     from operations.lifecycle.exclusive import locked
     from operations.patch.rolling import Patching
     from operations.patch.server import Server
@@ -35,7 +35,7 @@ def _patch(options: Namespace) -> None:
         swarm=Swarm([known[name].target() for name in outputs["swarm"]["managers"]]),
         readiness=Watch(outputs).readiness,
         fragile=fragile(outputs),
-        only_copies=only_copies(stack, outputs),
+        volatile=volatile_data(stack, outputs),
         silenced=lambda server: planned_work(outputs, "patch", server=server),
         encrypted=bool(network.get("encrypted")),
         reboot=options.reboot,

@@ -3,36 +3,36 @@
 This runs in the program, so it also holds for plain and targeted runs of Pulumi.
 """
 
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 
 import pulumi
 
 from components.host.scripts import settings_for
 from components.server_plan import host_plan
 from components.swarm_service import SwarmServiceArgs, spec_digest
-from providers.restart_check import RESTART_ANYWAY, RESTART_VARIABLE, is_forced
 from providers.softlayer.guest_diff import Effect, compare
 from settings import Server, Settings
 from settings.data_changes import losses
+from settings.last_copy import Verdict, Volatile, ephemeral_database, judge_restart, memory_namespace
 from settings.stored import State, wanted
 
 #: Begins the warnings that `galera-swarm up` asks about (`operations/deploy/changes.py`).
 LOSS = "affects stored data: "
-_OVERRIDE = f"To accept the loss, run this with {RESTART_VARIABLE}={RESTART_ANYWAY}"
 _REVERT = "revert the change, or return to the release of galera-swarm that deployed the stack"
 
 
 @dataclass(frozen=True, kw_only=True)
 class RestartWatch:
-    """Tells whether a run restarts deployed services.
+    """Tells whether a run restarts deployed services, and refuses that if it would delete their data.
 
-    refusal: why they must not restart at all; empty if another copy of their data can exist.
+    subject: the services, in words. data: what only their containers hold.
     by_docker: the Docker daemon under them restarts.
     """
 
     state: State
-    refusal: str = ""
+    subject: str
+    data: Sequence[Volatile]
     by_docker: bool = False
 
     def restarts(self, *specs: SwarmServiceArgs) -> pulumi.Output[bool]:
@@ -40,11 +40,27 @@ class RestartWatch:
 
         def judge(digests: Mapping[str, str]) -> bool:
             differs = any(self.state.spec_digest(name) not in (None, new) for name, new in digests.items())
-            if differs and self.refusal:
-                _refuse_restart(self.refusal)
+            if differs:
+                self.guard()
             return differs or self.by_docker
 
         return pulumi.Output.all(**{one.service_name: spec_digest(one) for one in specs}).apply(judge)
+
+    def guarding(self, spec: SwarmServiceArgs, check_copies: Callable[[], None]) -> SwarmServiceArgs:
+        """The service with the same guards before a restart that its digest does not show."""
+
+        def before_repair() -> None:
+            self.guard(f"restarts {self.subject} to restore its definition", "restore that by hand")
+            check_copies()
+
+        return replace(spec, before_repair=before_repair)
+
+    def guard(self, action: str = "", remedy: str = _REVERT) -> None:
+        """Raises RunError unless the services can restart one at a time."""
+        for server in sorted({server for one in self.data for server in one.servers}):
+            if (verdict := judge_restart(self.data, [server])).lost:
+                _obey(verdict, action or f"restarts {self.subject}", remedy)
+                return
 
 
 def guard_data(settings: Settings) -> None:
@@ -52,8 +68,7 @@ def guard_data(settings: Settings) -> None:
     found = list(losses(settings))
     if refused := [f"{one.text}; {one.remedy}" for one in found if one.remedy]:
         raise pulumi.RunError("\n  ".join(["refused, and the stack file was not applied:", *refused]))
-    for refusal in filter(None, (*_certain_restarts(settings), *_reboots(settings))):
-        _refuse_restart(refusal)
+    _guard_certain_restarts(settings)
     for loss in found:
         pulumi.log.warn(LOSS + loss.text)
 
@@ -64,11 +79,11 @@ def ephemeral_members(settings: Settings) -> RestartWatch | None:
     facts = state.running.get("database", {})
     if facts.get("storage") != "ephemeral":
         return None
-    refusal = f"this run restarts the only member, which deletes its ephemeral data; {_REVERT}"
     return RestartWatch(
         state=state,
-        refusal=refusal if facts["members"] == 1 else "",
-        by_docker=_restarts_docker(settings, (one.server for one in settings.members)),
+        subject="the only member" if facts["members"] == 1 else "the members",
+        data=[ephemeral_database(one.server.name for one in settings.members[: facts["members"]])],
+        by_docker=bool(_restarting_docker(settings, (one.server for one in settings.members))),
     )
 
 
@@ -76,50 +91,31 @@ def aerospike_nodes(settings: Settings) -> RestartWatch:
     """A namespace that is or will be in memory survives a rolling restart only with two copies throughout."""
     state = State(settings.deployed)
     before = state.running.get("aerospike", {}).get("namespaces", {})
-    single = ", ".join(
-        new.name
-        for new in settings.aerospike.effective_namespaces
-        if (old := before.get(new.name))
-        and "memory" in (old["storage"], new.storage)
-        and 1 in (old["replicationFactor"], new.replication_factor)
-    )
-    refusal = f"this run restarts Aerospike, which deletes the only copy of namespace {single}; {_REVERT}"
-    return RestartWatch(state=state, refusal=refusal if single else "")
+    servers = [one.name for one in settings.servers[: len(state.all(":JoinedNode"))]]
+    data = [
+        memory_namespace(new.name, servers, min(old["replicationFactor"], new.replication_factor))
+        for new in (settings.aerospike.effective_namespaces if settings.aerospike.enabled else ())
+        if (old := before.get(new.name)) and "memory" in (old["storage"], new.storage)
+    ]
+    return RestartWatch(state=state, subject="Aerospike", data=data)
 
 
-def _certain_restarts(settings: Settings) -> Iterator[str]:
+def _guard_certain_restarts(settings: Settings) -> None:
     """Refusals that need not wait for a service's spec, so that no server is ordered or file replaced."""
-    before, after = State(settings.deployed).running, wanted(settings)
-    members = ephemeral_members(settings)
+    state, after = State(settings.deployed), wanted(settings)
+    before, members, nodes = state.running, ephemeral_members(settings), aerospike_nodes(settings)
     if members and (members.by_docker or before["database"]["etcd"] != after["database"]["etcd"]):
-        yield members.refusal
-    if "aerospike" not in before or "aerospike" not in after:
-        return
-    namespaces = before["aerospike"]["namespaces"]
-    if namespaces != after["aerospike"]["namespaces"]:
-        yield aerospike_nodes(settings).refusal
-    in_memory = ", ".join(name for name, one in namespaces.items() if one["storage"] == "memory")
-    if in_memory and _restarts_docker(settings, settings.servers[: settings.aerospike.replicas]):
-        yield (
-            "this run restarts the Docker daemons without waiting for Aerospike, which can delete the"
-            f" in-memory namespace {in_memory}; {_REVERT}"
+        members.guard()
+    if nodes.data and before["aerospike"]["namespaces"] != after["aerospike"]["namespaces"]:
+        nodes.guard()
+    if nodes.data:
+        verdict = judge_restart(
+            nodes.data, _restarting_docker(settings, settings.servers), unchecked=["aerospike"]
         )
-
-
-def _reboots(settings: Settings) -> Iterator[str]:
-    """Refusals of resizes that reboot all servers with a copy of some data."""
-    state = State(settings.deployed)
-    running, refusal = state.running, "this run reboots {} for a resize, which deletes {}; revert the change"
-    if running.get("database", {}).get("storage") == "ephemeral":
-        servers = [one.server for one in settings.members][: running["database"]["members"]]
-        if (resized := _resized(state, servers)) and len(resized) == len(servers):
-            yield refusal.format(", ".join(resized), "the ephemeral database")
-    if "aerospike" in running and settings.aerospike.enabled:
-        nodes = len(state.all(":JoinedNode"))
-        resized = _resized(state, settings.servers[:nodes])
-        for name, one in running["aerospike"]["namespaces"].items():
-            if one["storage"] == "memory" and len(resized) >= min(nodes, one["replicationFactor"]):
-                yield refusal.format(", ".join(resized), f"records of the in-memory namespace {name}")
+        _obey(verdict, "restarts the Docker daemons without waiting for Aerospike", _REVERT)
+    if data := [*(members.data if members else ()), *nodes.data]:
+        resized = _resized(state, settings.servers)
+        _obey(judge_restart(data, resized), f"reboots {', '.join(resized)} for a resize", "revert the change")
 
 
 def _resized(state: State, servers: Iterable[Server]) -> list[str]:
@@ -134,18 +130,20 @@ def _resized(state: State, servers: Iterable[Server]) -> list[str]:
     return found
 
 
-def _restarts_docker(settings: Settings, servers: Iterable[Server]) -> bool:
+def _restarting_docker(settings: Settings, servers: Iterable[Server]) -> list[str]:
     """Datacenter and instance type become labels, which Docker reloads without a restart."""
     state = State(settings.deployed)
-    return any(
-        state.restart_key(one.name)
-        not in ("", settings_for(host_plan(settings, one), datacenter="", instance_type="").restart_key)
+    return [
+        one.name
         for one in servers
-    )
+        if state.restart_key(one.name)
+        not in ("", settings_for(host_plan(settings, one), datacenter="", instance_type="").restart_key)
+    ]
 
 
-def _refuse_restart(refusal: str) -> None:
-    if not is_forced():
-        message = f"refused: {refusal}. {_OVERRIDE}"
+def _obey(verdict: Verdict, action: str, remedy: str) -> None:
+    if verdict.refusal:
+        message = f"refused: this run {action}, which {verdict.refusal}. Otherwise {remedy}"
         raise pulumi.RunError(message)
-    pulumi.log.warn(LOSS + refusal.partition(";")[0])
+    if verdict.lost:
+        pulumi.log.warn(f"{LOSS}this run {action}, which could delete {verdict.lost}")

@@ -189,6 +189,7 @@ class Etcd(pulumi.ComponentResource):
             ),
             pulumi.ResourceOptions(parent=self, depends_on=list(before)),
         )
+        spec = replace(spec, before_repair=check.repeat)
         return SwarmService(name, spec, pulumi.ResourceOptions(parent=self, depends_on=[*before, check]))
 
     def _spec(

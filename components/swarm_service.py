@@ -6,7 +6,7 @@ another form, shows as a permanent diff or replaces the service.
 
 import hashlib
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -83,6 +83,8 @@ class SwarmServiceArgs:
     stop_grace: how long a stop may take before the kill, in the provider's form ("1m", never "1m0s"). A
         container that needs all of it makes `destroy` fail, so the process inside must end well before.
     `proof`: a readiness check to wait for; None if another resource checks the containers.
+    before_repair: runs before a restart that leaves the spec's digest as it is, such as one that reverts a
+        change by hand, and raises to refuse it. The resources that guard other restarts cannot see it.
     """
 
     service_name: str
@@ -113,6 +115,7 @@ class SwarmServiceArgs:
     capabilities: Sequence[str] = ()
     stop_grace: str = "1m"
     proof: ReadinessCheck | None = None
+    before_repair: Callable[[], None] | None = None
 
 
 class SwarmService(pulumi.ComponentResource):
@@ -136,8 +139,12 @@ class SwarmService(pulumi.ComponentResource):
         replicas = self._replicas(name, args, digest)
         # With seats, a refresh finds a different number of replicas although no setting has changed.
         counted = {} if args.seats else {"replicas": replicas}
+        self._is_changed = self._is_revised = False
+        revised = self._hook(f"{name}-revised", self._note_revision) if args.before_repair else None
         revisions = Revisions(
-            f"{name}-revisions", {"spec": digest, **counted}, pulumi.ResourceOptions(parent=self)
+            f"{name}-revisions",
+            {"spec": digest, **counted},
+            pulumi.ResourceOptions(parent=self, hooks=revised),
         )
         self.spec_digest = revisions.of("spec")
         mounted = " ".join(one.name for one in args.volumes if one.options)
@@ -171,7 +178,7 @@ class SwarmService(pulumi.ComponentResource):
                 replacement_trigger=f"volumes: {mounted}" if args.remounts else None,
                 delete_before_replace=args.remounts or None,
                 ignore_changes=["taskSpec.placement.platforms", "taskSpec.containerSpec.sysctl"],
-                hooks=pulumi.ResourceHookBinding(before_update=[self._change_hook(name)]),
+                hooks=self._hook(f"{name}-changes", self._change_hook(name)),
             ),
         )
         self.service_id = self._service.id
@@ -189,16 +196,26 @@ class SwarmService(pulumi.ComponentResource):
             )
         self.register_outputs({"service_id": self.service_id, "spec_digest": self.spec_digest})
 
-    def _change_hook(self, name: str) -> pulumi.ResourceHook:
-        self._is_changed, is_preview = False, pulumi.runtime.is_dry_run()
+    @staticmethod
+    def _hook(name: str, call: Callable[[pulumi.ResourceHookArgs], None]) -> pulumi.ResourceHookBinding:
+        hook = pulumi.ResourceHook(name, call, pulumi.ResourceHookOptions(on_dry_run=True))
+        return pulumi.ResourceHookBinding(before_update=[hook])
+
+    def _note_revision(self, _: pulumi.ResourceHookArgs) -> None:
+        self._is_revised = True
+
+    def _change_hook(self, name: str) -> Callable[[pulumi.ResourceHookArgs], None]:
+        is_preview = pulumi.runtime.is_dry_run()
 
         def note(update: pulumi.ResourceHookArgs) -> None:
             self._is_changed = True
             old, new = ((one or {}).get("taskSpec") for one in (update.old_inputs, update.new_inputs))
-            if is_preview and old != new:
+            if old != new and self.args.before_repair and not self._is_revised:
+                self.args.before_repair()
+            if old != new and is_preview:
                 pulumi.log.info(f"{name} restarts")
 
-        return pulumi.ResourceHook(f"{name}-changes", note, pulumi.ResourceHookOptions(on_dry_run=True))
+        return note
 
     def _replicas(self, name: str, args: SwarmServiceArgs, digest: pulumi.Output[str]) -> pulumi.Input[int]:
         """The number of replicas. With seats it is read from the swarm, since the state predates them."""

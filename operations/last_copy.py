@@ -2,39 +2,31 @@
 
 import base64
 import json
+from collections.abc import Iterator
 
 from client.hosts import hosts
 from client.outputs import Outputs
 from client.stack import DeployedStack
 from settings.default_tls import member_environments
+from settings.last_copy import Volatile, ephemeral_database, memory_namespace
 from settings.stored import namespaces_in
 
 
-def in_memory(stack: DeployedStack, outputs: Outputs, *, only_copy: bool = False) -> dict[str, str]:
-    """An in-memory Aerospike namespace of each server that has any, in words. Raises ToolError."""
+def volatile_data(stack: DeployedStack, outputs: Outputs) -> list[Volatile]:
+    """What `judge_restart` has to protect in a deployed stack. Raises ToolError."""
+    found = [*_memory_namespaces(stack, outputs)]
+    if any(one.get("GALERA_STORAGE") == "ephemeral" for one in member_environments(stack.resources())):
+        found.insert(0, ephemeral_database(name for name, host in hosts(outputs).items() if host.members))
+    return found
+
+
+def _memory_namespaces(stack: DeployedStack, outputs: Outputs) -> Iterator[Volatile]:
+    """Each node's file counts, since they differ after an interrupted change."""
     servers = {f"{one['node']}-conf": one["server"] for one in outputs.get("aerospike", {}).get("nodes", ())}
-    found = {}
     for one in stack.resources(show_secrets=True) if servers else ():
-        if one["type"].endswith(":Secret") and (server := servers.get(one["urn"].rpartition("::")[2])):
+        if one["type"].endswith(":Secret") and one["urn"].rpartition("::")[2] in servers:
             data = one["inputs"]["data"]
             conf = base64.b64decode(data if isinstance(data, str) else json.loads(data["plaintext"]))
             for name, facts in namespaces_in(conf.decode()).items():
-                is_single = 1 in (facts["replicationFactor"], len(servers))
-                if facts["storage"] == "memory" and (is_single or not only_copy):
-                    found[server] = f"Aerospike's in-memory namespace {name}"
-    return found
-
-
-def has_ephemeral_members(stack: DeployedStack) -> bool:
-    """Whether a member's data ends with its container. Raises ToolError."""
-    return any(one.get("GALERA_STORAGE") == "ephemeral" for one in member_environments(stack.resources()))
-
-
-def only_copies(stack: DeployedStack, outputs: Outputs) -> dict[str, str]:
-    """The data that each server's reboot deletes even in a healthy stack. Raises ToolError."""
-    found = in_memory(stack, outputs, only_copy=True)
-    carriers = [name for name, host in hosts(outputs).items() if host.members]
-    if len(carriers) == 1 and has_ephemeral_members(stack):
-        (server,) = carriers
-        found[server] = " and ".join(filter(None, ("the ephemeral database", found.get(server))))
-    return found
+                if facts["storage"] == "memory":
+                    yield memory_namespace(name, servers.values(), facts["replicationFactor"])

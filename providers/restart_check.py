@@ -1,6 +1,7 @@
 """Checks that a service keeps its quorum, or a copy of its data, while one of its members restarts.
 
 Readiness checks hold a change back from the next member until all are healthy; this check guards the first.
+A repair changes none of its inputs, so the service repeats the check itself (`RestartCheck.repeat`).
 """
 
 import os
@@ -10,8 +11,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
+import pulumi
 from pulumi.dynamic import CreateResult, UpdateResult
 
+from providers.arguments import Args, ResourceOf, props_of
 from providers.patience import NotYet, Patience
 from providers.stateless import RepeatedProvider, StatelessProvider, without_provider
 
@@ -132,3 +135,21 @@ class CopiesCheckProvider(RepeatedProvider):
                 f" again, or accept the risk with {RESTART_VARIABLE}={RESTART_ANYWAY} in the environment"
             )
             raise self.ERROR(message)
+
+
+class RestartCheck(ResourceOf[Args]):
+    """A resource with one of these providers, which a service waits for before it changes."""
+
+    def __init__(self, name: str, args: Args, opts: pulumi.ResourceOptions | None = None) -> None:
+        self._check_name, self._known = name, dict[str, Any]()
+        self._is_preview = pulumi.runtime.is_dry_run()
+        if not self._is_preview:  # whatever waits for this resource can then rely on `_known`
+            noted = pulumi.Output.from_input(props_of(args, type(self))).apply(self._known.update)
+            after = pulumi.ResourceOptions(depends_on=noted.apply(lambda _: list[pulumi.Resource]()))
+            opts = pulumi.ResourceOptions.merge(opts, after)
+        super().__init__(name, args, opts)
+
+    def repeat(self) -> None:
+        """Check now, in the program, except in a preview. Raises the provider's ERROR."""
+        if not self._is_preview:
+            self.PROVIDER().update(self._check_name, {}, {**self._known, "restarts": True})

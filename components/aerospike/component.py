@@ -207,6 +207,7 @@ class Aerospike(pulumi.ComponentResource):
             memory_mb=args.memory_mb,
         )
         check = self._copies_check(host, spec, ready)
+        spec = args.watch.guarding(spec, check.repeat)
         return SwarmService(node, spec, pulumi.ResourceOptions(parent=self, depends_on=[*ready, check]))
 
     def _copies_check(
@@ -268,6 +269,7 @@ class Aerospike(pulumi.ComponentResource):
                 cluster_name=args.cluster_name,
                 managers=args.managers,
                 triggers=triggers,
+                restarts=service.restarts,
                 timeout_seconds=args.timeout_seconds,
             ),
             pulumi.ResourceOptions(parent=self, depends_on=[service]),

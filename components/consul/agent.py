@@ -1,7 +1,7 @@
 """One Consul agent: its volume, its service on the host network, and its readiness check."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import pulumi
 
@@ -120,7 +120,7 @@ class ConsulAgent(pulumi.ComponentResource):
         spec = self._spec(issued)
         check = [self._restart_check(spec, issued, before)] if self._is_server else []
         opts = pulumi.ResourceOptions(parent=self, depends_on=[*before, *check])
-        return SwarmService(self._name, spec, opts)
+        return SwarmService(self._name, replace(spec, before_repair=check[0].repeat if check else None), opts)
 
     def _restart_check(
         self, spec: SwarmServiceArgs, issued: Certificate, before: Sequence[pulumi.Resource]

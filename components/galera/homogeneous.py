@@ -117,6 +117,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
             AbsentMembersArgs(members=self._volumes(), absent=args.cluster.absent),
             pulumi.ResourceOptions(parent=self),
         )
+        self._copies = self._copies_check()
         root = RootAccount(
             f"{name}-root-account",
             RootAccountArgs(
@@ -124,7 +125,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
                 port=args.services[0].port,
                 root_password=self.root_password,
             ),
-            pulumi.ResourceOptions(parent=self, depends_on=[self._copies_check()]),
+            pulumi.ResourceOptions(parent=self, depends_on=[self._copies]),
         )
         hosts, tls = [place.host for place in self._places], args.cluster.tls
         certificates = self._with_etcd_certificate(tls).laid_on(hosts, self) if tls else []
@@ -209,7 +210,9 @@ class HomogeneousGalera(pulumi.ComponentResource):
 
     def _service(self, of: SeatedService, before: Sequence[pulumi.Resource]) -> SwarmService:
         after = [*before, *(self._args.etcd.ready if self._args.etcd else ())]
-        return SwarmService(of.service, self._spec(of), pulumi.ResourceOptions(parent=self, depends_on=after))
+        spec, watch = self._spec(of), self._args.ephemeral
+        spec = watch.guarding(spec, self._copies.repeat) if watch else spec
+        return SwarmService(of.service, spec, pulumi.ResourceOptions(parent=self, depends_on=after))
 
     def _spec(self, of: SeatedService) -> SwarmServiceArgs:
         args, tls = self._args, self._args.cluster.tls

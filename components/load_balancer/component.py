@@ -202,6 +202,7 @@ class LoadBalancer(pulumi.ComponentResource):
                 password=args.root_password,
                 authority=args.authority,
                 triggers=[service.service_id, service.spec_digest, host.node_id, host.shape],
+                restarts=service.restarts,
             ),
             pulumi.ResourceOptions(parent=self, depends_on=[service, *before]),
         )

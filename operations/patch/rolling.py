@@ -7,16 +7,16 @@ it has pending, so a run that was killed is continued by the next.
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 
 from client.readiness import Readiness
 from operations.errors import OperationError
 from operations.patch.server import Server, Updates
 from operations.patch.swarm import Swarm
 from providers.patience import DATA_SECONDS, NotYet, Patience
-from providers.restart_check import RESTART_ANYWAY, RESTART_VARIABLE, is_forced
 from providers.ssh import SshError
 from providers.swarm.docker_releases import derives_other_keys
+from settings.last_copy import Volatile, judge_restart
 from tools.progress import say, step
 
 #: How long a transient problem may take to clear before a server is taken out.
@@ -31,9 +31,9 @@ class Patching:
     servers: all of the stack, by name. chosen: the names of those to patch.
     readiness: checks the stack's health, leaving out the named server, which is drained.
     fragile: for each server, the services that would stop working without it.
+    volatile: the data that exists only in running containers.
     silenced: keeps the alerts about the named server quiet.
     unlocked: ends the lock's session on the named server, which would count as a user of replaced files.
-    only_copies: the data that is deleted when a server is drained, by server.
     encrypted: whether the overlay network is.
     """
 
@@ -42,9 +42,9 @@ class Patching:
     swarm: Swarm
     readiness: Callable[[str | None], Readiness]
     fragile: Mapping[str, Sequence[str]]
+    volatile: Sequence[Volatile]
     silenced: Callable[[str], AbstractContextManager[object]]
     unlocked: Callable[[str], AbstractContextManager[object]] = nullcontext
-    only_copies: Mapping[str, str] = field(default_factory=dict)
     encrypted: bool = False
     reboot: bool = False
     allow_downtime: bool = False
@@ -112,13 +112,10 @@ class Patching:
             raise OperationError(message)
 
     def _refuse_loss(self, names: Iterable[str]) -> None:
-        lost = [f"{self.only_copies[name]} on {name}" for name in names if name in self.only_copies]
-        if lost and not is_forced():
-            message = (
-                f"this would delete the only copy of {'; '.join(lost)}. Nothing was installed; save that"
-                f" data, and accept the loss with {RESTART_VARIABLE}={RESTART_ANYWAY}"
-            )
-            raise OperationError(message)
+        for name in names:
+            if refusal := judge_restart(self.volatile, [name]).refusal:
+                message = f"nothing was installed, because draining {name} {refusal}"
+                raise OperationError(message)
 
     def _refuse_downtime(self, names: Iterable[str]) -> None:
         lost = [f"{' and '.join(self.fragile[name])} without {name}" for name in names if self.fragile[name]]

@@ -10,22 +10,14 @@ from client.accounts import Inventory, has_inventory, take_inventory
 from client.declared import Declared, read_declared
 from client.hosts import Host, hosts
 from client.members import query
-from client.outputs import Outputs
 from client.server_faults import Diagnosis, Remedy
 from client.server_survey import Survey, survey
 from client.stack import DeployedStack, NotDeployedError
-from operations.last_copy import has_ephemeral_members, in_memory
 from operations.repair.accounts import plan_accounts
-from operations.repair.engines import (
-    AtRisk,
-    has_leaked_port,
-    is_idle,
-    nodes_with_lost_tasks,
-    plan_restarts,
-    plan_revival,
-)
+from operations.repair.engines import has_leaked_port, nodes_with_lost_tasks, plan_restarts, plan_revival
 from operations.repair.nodes import node_repair
 from operations.repair.plan import Plan, Repair
+from operations.repair.restarts import Restarts
 from operations.repair.services import plan_services
 from providers.patience import Patience
 from providers.ssh import SshError, connect
@@ -77,11 +69,12 @@ def _examine(stack: DeployedStack, seconds: int) -> Plan:
         plan.add(one.plan)
     diagnosis = Diagnosis(outputs, {one.host.name: one.survey for one in found if one.survey})
     first = next(iter(hosts(outputs)))  # Pulumi's Docker provider talks to this server only
-    plan.add(_plan_services(declared, diagnosis, first))
+    restarts = Restarts(stack, outputs, diagnosis.swarm.services)
+    plan.add(_plan_services(declared, diagnosis, first, restarts))
     nodes = {node for one in found for node in one.stuck_nodes}
     names = {name for name in diagnosis.surveys if diagnosis.node_id(name) in nodes}
     stuck = [one.host for one in found if one.has_leaked_port or one.host.name in names]
-    plan.add(_plan_servers(stack, diagnosis, stuck))
+    plan.add(_plan_servers(stack, diagnosis, stuck, restarts))
     if diagnosis.leads_another_swarm(first):
         plan.refusal = (
             f"{first} manages another swarm than the other servers, and Pulumi would act on that swarm;"
@@ -90,11 +83,11 @@ def _examine(stack: DeployedStack, seconds: int) -> Plan:
     return plan
 
 
-def _plan_services(declared: Declared, diagnosis: Diagnosis, first: str) -> Plan:
+def _plan_services(declared: Declared, diagnosis: Diagnosis, first: str, restarts: Restarts) -> Plan:
     if not diagnosis.manager:
         return Plan(unchecked=["the services: no swarm manager lists them"])
     plan, local = (
-        plan_services(declared, diagnosis.swarm.services),
+        plan_services(declared, diagnosis.swarm.services, restarts),
         diagnosis.surveys.get(first, Survey()).local,
     )
     if local and local.is_manager:
@@ -103,8 +96,8 @@ def _plan_services(declared: Declared, diagnosis: Diagnosis, first: str) -> Plan
     return Plan(faults=[*plan.faults, *postponed])
 
 
-def _plan_servers(stack: DeployedStack, diagnosis: Diagnosis, stuck: list[Host]) -> Plan:
-    plan, outputs, servers = Plan(), diagnosis.outputs, hosts(diagnosis.outputs)
+def _plan_servers(stack: DeployedStack, diagnosis: Diagnosis, stuck: list[Host], restarts: Restarts) -> Plan:
+    plan, servers = Plan(), hosts(diagnosis.outputs)
     for fault in diagnosis.faults():
         if fault.remedy is Remedy.UP:
             plan.repairs.append(node_repair(fault, diagnosis, stack.resources()))
@@ -112,26 +105,13 @@ def _plan_servers(stack: DeployedStack, diagnosis: Diagnosis, stuck: list[Host])
             plan.unchecked.append(f"server {fault}")
     try:
         if diagnosis.manager:
-            plan.add(plan_restarts(stuck, servers.values(), _at_risk(stack, outputs, in_turn=True)))
+            plan.add(plan_restarts(stuck, restarts))
         else:
             reached = [servers[name] for name in diagnosis.surveys]
-            plan.add(plan_revival(reached, _at_risk(stack, outputs, in_turn=False)))
+            plan.add(plan_revival(reached, restarts))
     except SshError as exc:
         plan.unchecked.append(f"whether Docker can restart: {exc}")
     return plan
-
-
-def _at_risk(stack: DeployedStack, outputs: Outputs, *, in_turn: bool) -> AtRisk:
-    """in_turn: servers restart one at a time while all members are Synced. No repair waits for Aerospike."""
-    namespaces = functools.cache(lambda: in_memory(stack, outputs))
-
-    def data_on(host: Host) -> str:
-        has_copy = in_turn and sum(bool(one.members) for one in hosts(outputs).values()) > 1
-        is_exposed = not has_copy and has_ephemeral_members(stack) and not is_idle(host)
-        members = "the members' ephemeral data" if is_exposed else ""
-        return " and ".join(filter(None, (members, namespaces().get(host.name))))
-
-    return data_on
 
 
 def _root_password(stack: DeployedStack) -> str:

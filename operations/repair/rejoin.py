@@ -19,12 +19,13 @@ from client.server_faults import RUNBOOK, Diagnosis
 from client.server_survey import Survey, survey
 from client.stack import DeployedStack
 from components.host.engine import reset_script
-from operations.last_copy import in_memory
+from operations.last_copy import volatile_data
 from operations.repair.nodes import resources_of
 from providers.patience import NotYet, Patience
-from providers.restart_check import BLIP_SECONDS, RESTART_ANYWAY, RESTART_VARIABLE, is_forced
+from providers.restart_check import BLIP_SECONDS
 from providers.ssh import SshError, connect
 from services.agent_common.masking import printable
+from settings.last_copy import judge_restart
 from tools.errors import ToolError
 from tools.progress import say, step
 
@@ -103,9 +104,8 @@ class Rejoin:
             answer = query(self.host, service)
             if answer.serves and int(answer.facts["wsrep_cluster_size"]) < size:
                 yield f"{member} is Primary apart from the others, and may have writes that they lack"
-        data = in_memory(self.stack, self.outputs, only_copy=True).get(self.host.name)
-        if data and not is_forced():
-            yield f"it has the only copy of {data}, so save that and set {RESTART_VARIABLE}={RESTART_ANYWAY}"
+        if refusal := judge_restart(volatile_data(self.stack, self.outputs), [self.host.name]).refusal:
+            yield f"stopping its containers {refusal}"
 
     def reset(self) -> None:
         """Check the other servers, and reset this one. Raises ToolError."""

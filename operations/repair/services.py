@@ -6,9 +6,10 @@ from typing import Any
 from client.declared import Declared
 from client.service_drift import changed_parts
 from operations.repair.plan import Plan, Repair
+from operations.repair.restarts import Restarts
 
 
-def plan_services(declared: Declared, live: Mapping[str, Any]) -> Plan:
+def plan_services(declared: Declared, live: Mapping[str, Any], restarts: Restarts) -> Plan:
     """What a refresh has recorded already is left out, since Pulumi's own preview shows it."""
     plan = Plan()
     for name, recorded in declared.definitions.items():
@@ -20,5 +21,8 @@ def plan_services(declared: Declared, live: Mapping[str, Any]) -> Plan:
             plan.faults.append(declared.reduced(name))
         elif parts := changed_parts(live[name], recorded):
             fault = f"the service {name} differs from its definition ({', '.join(parts)})"
-            plan.repairs.append(Repair(fault=fault, action="it restarts as declared", refresh=urns))
+            if obstacle := restarts.service_obstacle(name):
+                plan.faults.append(f"{fault}; {obstacle}")
+            else:
+                plan.repairs.append(Repair(fault=fault, action="it restarts as declared", refresh=urns))
     return plan

@@ -33,6 +33,7 @@ class JoinedNodeArgs:
     node: its name, which is also its service's. nodes: all nodes, including this one. port: their port on
     their own servers. cluster_name: the value of the label `galera-swarm.aerospike` on their services.
     managers: the swarm's managers, tried in this order. triggers: everything that restarts the node.
+    restarts: the node restarts in this run, even if no trigger changed.
     timeout_seconds: how long the node may take without making progress.
     """
 
@@ -42,6 +43,7 @@ class JoinedNodeArgs:
     cluster_name: str
     managers: Sequence[SshInputs]
     triggers: Sequence[pulumi.Input[Any]] = field(default_factory=tuple)
+    restarts: pulumi.Input[bool | None] = None
     timeout_seconds: int = DATA_SECONDS
 
 
@@ -50,7 +52,8 @@ class JoinedNodeProvider(RepeatedProvider):
 
     ID: ClassVar = "{node}"
     INPUTS: ClassVar = inputs_of(JoinedNodeArgs)
-    COMPARED: ClassVar = all_but(INPUTS, "nodes", "managers", "timeout_seconds")
+    COMPARED: ClassVar = all_but(INPUTS, "nodes", "managers", "restarts", "timeout_seconds")
+    DUE: ClassVar = ("restarts",)
 
     def apply(self, props: dict[str, Any]) -> Mapping[str, Any]:
         """Wait until the node has joined. Raises AerospikeError if progress stops."""

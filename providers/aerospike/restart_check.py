@@ -8,8 +8,8 @@ import pulumi
 
 from providers.aerospike.errors import AerospikeError
 from providers.aerospike.nodes import Nodes
-from providers.arguments import ResourceOf, inputs_of
-from providers.restart_check import CopiesCheckProvider
+from providers.arguments import inputs_of
+from providers.restart_check import CopiesCheckProvider, RestartCheck
 from providers.ssh import SshInputs
 from providers.stateless import whole
 
@@ -43,7 +43,7 @@ class NodeCopiesProvider(CopiesCheckProvider):
         return "" if view.is_member and not view.remaining else f"it reports {view.shown()}"
 
 
-class NodeCopies(ResourceOf[NodeCopiesArgs], module="aerospike", name="NodeCopies"):
+class NodeCopies(RestartCheck[NodeCopiesArgs], module="aerospike", name="NodeCopies"):
     """The check that a node's service waits for before it changes."""
 
     PROVIDER = NodeCopiesProvider

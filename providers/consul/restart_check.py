@@ -6,12 +6,12 @@ from typing import Any, ClassVar
 
 import pulumi
 
-from providers.arguments import ResourceOf, inputs_of
+from providers.arguments import inputs_of
 from providers.consul.api import Api
 from providers.consul.errors import ConsulError, NoAnswerError
 from providers.consul.voters import voters
 from providers.pki import mistimed_of
-from providers.restart_check import SERVER_SECONDS, RestartCheckProvider, Voters
+from providers.restart_check import SERVER_SECONDS, RestartCheck, RestartCheckProvider, Voters
 from providers.ssh import SshError, SshInputs, Target, connect
 from providers.stateless import whole
 
@@ -62,7 +62,7 @@ class ServerRestartCheckProvider(RestartCheckProvider):
         return Voters(well=well, missing=[name for name in props["servers"] if name not in well])
 
 
-class ServerRestartCheck(ResourceOf[ServerRestartCheckArgs], module="consul", name="ServerLeeway"):
+class ServerRestartCheck(RestartCheck[ServerRestartCheckArgs], module="consul", name="ServerLeeway"):
     """The check that a Consul server's service waits for before it changes."""
 
     PROVIDER = ServerRestartCheckProvider

@@ -6,12 +6,12 @@ from typing import Any, ClassVar
 
 import pulumi
 
-from providers.arguments import ResourceOf, inputs_of
+from providers.arguments import inputs_of
 from providers.etcd.control import MemberEntry, member_list
 from providers.etcd.errors import EtcdError
 from providers.etcd.health import health_of_voters
 from providers.pki import mistimed_of
-from providers.restart_check import SERVER_SECONDS, RestartCheckProvider, Voters
+from providers.restart_check import SERVER_SECONDS, RestartCheck, RestartCheckProvider, Voters
 from providers.ssh import SshError, SshInputs, Target, connect
 
 
@@ -65,7 +65,7 @@ def _is_healthy(member: MemberEntry, sick: Mapping[str, str]) -> bool:
     return bool(member.client_urls) and not {*member.client_urls, member.name} & set(sick)
 
 
-class EtcdRestartCheck(ResourceOf[EtcdRestartCheckArgs], module="etcd", name="EtcdLeeway"):
+class EtcdRestartCheck(RestartCheck[EtcdRestartCheckArgs], module="etcd", name="EtcdLeeway"):
     """The check that a member's service waits for before it changes."""
 
     PROVIDER = EtcdRestartCheckProvider

@@ -6,11 +6,11 @@ from typing import Any, ClassVar
 
 import pulumi
 
-from providers.arguments import ResourceOf, inputs_of
+from providers.arguments import inputs_of
 from providers.galera.birth_provider import MemberVolume
 from providers.galera.errors import GaleraError
 from providers.galera.running_members import member_runs
-from providers.restart_check import CopiesCheckProvider
+from providers.restart_check import CopiesCheckProvider, RestartCheck
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -37,7 +37,7 @@ class MemberCopiesProvider(CopiesCheckProvider):
         return "" if len(synced) > 1 else "fewer than two of the declared servers have a Synced member"
 
 
-class MemberCopies(ResourceOf[MemberCopiesArgs], module="galera", name="MemberCopies"):
+class MemberCopies(RestartCheck[MemberCopiesArgs], module="galera", name="MemberCopies"):
     """The check that the members' services and Docker daemons wait for before they change."""
 
     PROVIDER = MemberCopiesProvider

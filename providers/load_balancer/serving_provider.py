@@ -35,6 +35,7 @@ class ServingBalancerArgs:
     password: the database's root password; a secret.
     authority: the CA certificate that verifies the members; a server without a member does not store it.
     triggers: everything that restarts it. A change repeats the check.
+    restarts: it restarts in this run, even if no trigger changed.
     timeout_seconds: how long it may take without making progress.
     """
 
@@ -46,6 +47,7 @@ class ServingBalancerArgs:
     password: pulumi.Input[str]
     authority: pulumi.Input[str] | None = None
     triggers: Sequence[pulumi.Input[Any]] = field(default_factory=tuple)
+    restarts: pulumi.Input[bool | None] = None
     timeout_seconds: int = START_SECONDS
 
 
@@ -54,7 +56,8 @@ class ServingBalancerProvider(RepeatedProvider):
 
     ID: ClassVar = "{service}"
     INPUTS: ClassVar = inputs_of(ServingBalancerArgs)
-    COMPARED: ClassVar = all_but(INPUTS, "timeout_seconds")
+    COMPARED: ClassVar = all_but(INPUTS, "restarts", "timeout_seconds")
+    DUE: ClassVar = ("restarts",)
 
     def apply(self, props: dict[str, Any]) -> Mapping[str, Any]:
         """Wait until it serves. Raises LoadBalancerError, with the end of its log, if progress stops."""

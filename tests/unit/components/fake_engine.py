@@ -187,7 +187,10 @@ class FakeEngine(mocks.MockMonitor):
             if operation == "same" and request.type in self.differing:
                 operation = "update"
         if operation == "update":
-            hook_args = pulumi.ResourceHookArgs(urn, prior.id if prior else "", request.name, request.type)
+            assert prior
+            hook_args = pulumi.ResourceHookArgs(
+                urn, prior.id, request.name, request.type, new_inputs=checked, old_inputs=prior.checked
+            )
             for hook in request.hooks.before_update:
                 self.hooks[hook](hook_args)
         names = set(request.additionalSecretOutputs)

@@ -1,6 +1,6 @@
 """Changes and restarts that would lose data, beyond the one case for each key in `test_effects.py`."""
 
-from copy import copy
+from copy import copy, deepcopy
 from dataclasses import replace
 from typing import Any
 
@@ -11,6 +11,11 @@ from components.aerospike import component as aerospike
 from components.aerospike.conf import aerospike_conf
 from components.stack import deploy
 from components.wordpress.component import WordPressSite
+from providers import restart_check
+from providers.aerospike.restart_check import NodeCopiesProvider
+from providers.consul.restart_check import ServerRestartCheckProvider
+from providers.etcd.restart_check import EtcdRestartCheckProvider
+from providers.galera.restart_check import MemberCopiesProvider
 from tests.unit.components.aerospike.test_aerospike import text_of
 from tests.unit.components.changed_stack import HOMOGENEOUS, NFS, ONE, RECORDS, S3, VOLUME, changed, restarted
 from tests.unit.components.fake_engine import FakeEngine, run
@@ -55,10 +60,10 @@ def test_an_unchanged_stack_of_an_earlier_release_passes(stacks: Stacks, keys: K
         (ALONE, {"database.slowLog": True}, "the only member"),
         (ALONE, {"host.logMaxFiles": 3}, "the only member"),
         (ALONE, {"servers.count": 3, "etcd.enabled": True}, "the only member"),
-        (ONE_COPY, {"aerospike.memoryMb": 2048}, "only copy of namespace test"),
-        (ONE_COPY, {FACTOR: 2}, "only copy of namespace test"),
-        (ONE_COPY, {"aerospike.namespaces[0].storage": "device"}, "only copy of namespace test"),
-        (MEMORY, {FACTOR: 1}, "only copy of namespace test"),
+        (ONE_COPY, {"aerospike.memoryMb": 2048}, "could delete .* namespace test"),
+        (ONE_COPY, {FACTOR: 2}, "could delete .* namespace test"),
+        (ONE_COPY, {"aerospike.namespaces[0].storage": "device"}, "could delete .* namespace test"),
+        (MEMORY, {FACTOR: 1}, "could delete .* namespace test"),
         (MEMORY, {"host.logMaxFiles": 3}, "Docker daemons"),
     ],
 )
@@ -78,7 +83,49 @@ def test_previews_and_targeted_runs_refuse_too(stacks: Stacks, how: Keys) -> Non
 def test_a_forced_restart_is_asked_about(stacks: Stacks, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("GALERA_SWARM_RESTART", "anyway")
     _, asked = changed(stacks, stacks.deployed(ONE_COPY), ONE_COPY | {FACTOR: 2})
-    assert asked == "this run restarts Aerospike, which deletes the only copy of namespace test"
+    assert asked == "this run restarts Aerospike, which could delete Aerospike's in-memory namespace test"
+
+
+@pytest.mark.parametrize("preview", [False, True])
+@pytest.mark.parametrize(("keys", "service"), [(ALONE, "galera"), (ONE_COPY, "aerospike-1")])
+def test_reverting_a_change_by_hand_does_not_restart_the_only_copy(
+    stacks: Stacks, keys: Keys, service: str, *, preview: bool
+) -> None:
+    with pytest.raises(Exception, match="to restore its definition, which could delete"):
+        changed(stacks, refreshed(stacks.deployed(keys), service), keys, preview=preview)
+
+
+@pytest.mark.parametrize(
+    ("keys", "service", "provider", "question"),
+    [
+        (EPHEMERAL, "galera", MemberCopiesProvider, "danger"),
+        (MEMORY, "aerospike-1", NodeCopiesProvider, "danger"),
+        (HOMOGENEOUS, "etcd-1", EtcdRestartCheckProvider, "_away"),
+        ({"consul.enabled": True}, "consul-1", ServerRestartCheckProvider, "_away"),
+    ],
+)
+def test_reverting_a_change_by_hand_asks_the_same_check_as_a_change(
+    stacks: Stacks, *, keys: Keys, service: str, provider: Any, question: str
+) -> None:
+    before = refreshed(stacks.deployed(keys), service)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(restart_check, "BLIP_SECONDS", 0)
+        patch.setattr(provider, "unfit", lambda *_: "", raising=False)
+        patch.setattr(provider, question, lambda _, props: "b" * bool(props.keys() & {"ssh", "members"}))
+        with pytest.raises(Exception, match="is not restarted for this change: b"):
+            changed(stacks, before, keys)
+        assert restarted(changed(stacks, before, keys, preview=True)[0]) == [service]
+        patch.setattr(provider, question, lambda *_: "")
+        assert restarted(changed(stacks, before, keys)[0]) == [service]
+
+
+def refreshed(engine: FakeEngine, service: str) -> FakeEngine:
+    """The state after `docker service update --user` and a refresh."""
+    found, recorded = copy(engine), engine[SERVICE, service]
+    checked = deepcopy(recorded.checked)
+    checked["taskSpec"]["containerSpec"]["user"] = "by-hand"
+    found.registered = engine.registered | {recorded.urn: replace(recorded, checked=checked)}
+    return found
 
 
 def test_a_single_ephemeral_member_with_etcd_can_grow(stacks: Stacks) -> None:
@@ -172,7 +219,10 @@ def test_a_released_nfs_volume_keeps_its_name_and_is_never_taken_for_a_local_one
     assert restarted(changed(stacks, local, VOLUME)[0]) == []
 
 
-def test_only_a_size_that_no_node_has_used_can_be_reverted(stacks: Stacks) -> None:
+def test_only_a_size_that_no_node_has_used_can_be_reverted(
+    stacks: Stacks, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(NodeCopiesProvider, "danger", lambda *_: "")
     old = stacks.deployed(RECORDS)
     new, _ = changed(stacks, old, RECORDS | {SIZE: 2048})
     stopped = copy(old)

@@ -181,11 +181,13 @@ class TestChange:
     def test_service_changes_that_only_the_plugin_sees_rerun_each_check(
         self, stacks: Stacks, preview: bool
     ) -> None:
-        voting = {"etcd.enabled": True, "consul.enabled": True}
+        voting = {f"{name}.enabled": True for name in ("etcd", "consul", "loadBalancer", "aerospike")}
         before = stacks.deployed(voting)
         after = stacks.deployed(voting, previous=before, preview=preview, differing=frozenset({SERVICE}))
-        checks = after.of_type(SYNCED, ETCD_MEMBER, CONSUL_AGENT)
-        assert len(checks) == 9
+        others = ("load-balancer:ServingBalancer", "aerospike:JoinedNode")
+        kinds = (SYNCED, ETCD_MEMBER, CONSUL_AGENT, *(f"pulumi-python:dynamic/{name}" for name in others))
+        checks = after.of_type(*kinds)
+        assert len(checks) == 14
         assert touched(after) == dict.fromkeys(shown(*after.of_type(SERVICE), *checks), "update")
         if not preview:
             assert touched(stacks.deployed(voting, previous=after)) == {}

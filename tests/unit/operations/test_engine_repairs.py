@@ -7,9 +7,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from operations import last_copy
 from operations.repair import drift, engines
+from operations.repair import restarts as guards
 from operations.repair.plan import Plan
+from settings.last_copy import ephemeral_database, memory_namespace
 
 REJOINS = "manager stopped: can't initialize raft node: failed to rejoin cluster"
 LOCKED = "manager stopped: can't initialize raft node: failed to open WAL: fileutil: file already locked"
@@ -26,6 +27,8 @@ class FakeServer:
     obstacle: str = ""
     restarts: int = 0
     name: str = "db"
+    ready: str = ""
+    returns: bool = True
     members: dict = field(default_factory=lambda: {"galera": "galera"})
 
     @property
@@ -38,7 +41,22 @@ class FakeServer:
     def must(self, command, *, stdin="", **_):
         if "restart_manager" in stdin:
             self.error, self.serves, self.restarts = "", True, self.restarts + 1
-        return self.obstacle
+            self.ready *= self.returns
+        return self.ready if "health=" in stdin else self.obstacle
+
+
+def guard(monkeypatch, servers, data=(), services=None) -> guards.Restarts:
+    for module in (engines, guards):
+        monkeypatch.setattr(module, "connect", lambda server, **_: nullcontext(server))
+    for module in (drift, guards):
+        monkeypatch.setattr(module, "hosts", lambda _: {server.name: server for server in servers})
+    monkeypatch.setattr(guards, "query", lambda server, _: server)
+    monkeypatch.setattr(guards, "volatile_data", lambda *_: data)
+    return guards.Restarts(Mock(), {}, services or {})
+
+
+def carry_out(plan: Plan) -> str:
+    return "\n".join(line for repair in plan.repairs for line in repair.carry_out())
 
 
 @pytest.mark.parametrize(
@@ -61,16 +79,13 @@ def test_only_as_many_restart_as_a_leader_needs(monkeypatch, servers, restarts) 
             error=server.error, is_manager=has_leader, is_leaderless=not server.error, managers={}
         )
 
-    monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
-    monkeypatch.setattr(engines, "query", lambda server, _: server)
     monkeypatch.setattr(engines, "local_swarm", view)
     for number, one in enumerate(servers):
         one.name = f"db-{number}"
-    plan = engines.plan_revival(servers, lambda _: "")
+    plan = engines.plan_revival(servers, guard(monkeypatch, servers))
     assert not any(one.restarts for one in servers)
     assert [sum(one.name in repair.fault for repair in plan.repairs) for one in servers] == restarts
-    for repair in plan.repairs:
-        list(repair.carry_out())
+    carry_out(plan)
     assert [one.restarts for one in servers] == restarts
 
 
@@ -106,13 +121,10 @@ def test_a_port_is_leaked_only_if_no_container_has_it(output, ok, is_leaked) -> 
 )
 def test_a_restart_spares_a_member_that_is_needed(monkeypatch, serving, leaking, foreign, restarts) -> None:
     servers = [FakeServer(name=n, serves=n in serving, obstacle="stop them" * (n in foreign)) for n in "abc"]
-    monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
-    monkeypatch.setattr(engines, "query", lambda server, _: server)
-    plan = engines.plan_restarts([one for one in servers if one.name in leaking], servers, lambda _: "")
+    plan = engines.plan_restarts([one for one in servers if one.name in leaking], guard(monkeypatch, servers))
     assert not any(one.restarts for one in servers)
     assert "".join(fault[0] for fault in plan.faults) == foreign
-    for repair in plan.repairs:
-        list(repair.carry_out())
+    carry_out(plan)
     assert [one.restarts for one in servers] == restarts
 
 
@@ -133,12 +145,12 @@ def test_a_task_is_lost_if_it_stays_accepted(state, nodes) -> None:
     assert engines.nodes_with_lost_tasks(fake_session) == nodes
 
 
-def planned(monkeypatch, servers, storage, *, has_leader) -> Plan:
+def planned(monkeypatch, servers, storage, *, has_leader, memory="") -> Plan:
     """With a leader each server has lost a port, and without a leader each manager has stopped."""
     found = Mock(manager=has_leader, faults=list, surveys=dict.fromkeys(servers, Mock()), outputs={})
-    monkeypatch.setattr(last_copy, "member_environments", lambda _: [{"GALERA_STORAGE": storage}])
-    monkeypatch.setattr(drift, "hosts", lambda _: servers)
-    return drift._plan_servers(Mock(), found, [*servers.values()])
+    data = [ephemeral_database(servers)] * (storage == "ephemeral")
+    data += [memory_namespace(memory, servers, 2)] * bool(memory)
+    return drift._plan_servers(Mock(), found, [*servers.values()], guard(monkeypatch, servers.values(), data))
 
 
 @pytest.mark.parametrize("has_leader", [True, False])
@@ -157,12 +169,10 @@ def test_no_repair_restarts_the_only_ephemeral_member(
     server = FakeServer(REJOINS, serves=serves)
     view = SimpleNamespace(error=REJOINS, is_manager=False, is_leaderless=False, managers={})
     monkeypatch.setenv("GALERA_SWARM_RESTART", override)
-    monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
-    monkeypatch.setattr(engines, "query", lambda server, _: server)
     monkeypatch.setattr(engines, "local_swarm", lambda _: view)
     plan = planned(monkeypatch, {"db": server}, storage, has_leader=has_leader)
     assert len(plan.repairs) == restarts
-    assert ("ephemeral data" in "".join(plan.faults)) == (not restarts)
+    assert ("ephemeral database" in "".join(plan.faults)) == (not restarts)
 
 
 @pytest.mark.parametrize(
@@ -171,8 +181,8 @@ def test_no_repair_restarts_the_only_ephemeral_member(
         ("ephemeral", "", True, 1),
         ("ephemeral", "", False, 0),
         ("persistent", "", False, 1),
-        ("persistent", "namespace test", True, 0),
-        ("persistent", "namespace test", False, 0),
+        ("persistent", "test", True, 0),
+        ("persistent", "test", False, 0),
     ],
 )
 def test_no_repair_restarts_several_copies_unchecked(
@@ -180,10 +190,31 @@ def test_no_repair_restarts_several_copies_unchecked(
 ) -> None:
     servers = {name: FakeServer(REJOINS, name=name) for name in "abc"}
     view = SimpleNamespace(error=REJOINS, is_manager=False, is_leaderless=False, managers={})
-    monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
-    monkeypatch.setattr(engines, "query", lambda server, _: server)
     monkeypatch.setattr(engines, "local_swarm", lambda _: view)
-    monkeypatch.setattr(drift, "in_memory", lambda *_: dict.fromkeys(servers, memory))
-    plan = planned(monkeypatch, servers, storage, has_leader=has_leader)
+    plan = planned(monkeypatch, servers, storage, has_leader=has_leader, memory=memory)
     assert len(plan.repairs) == restarts
     assert ("could delete" in "".join(plan.faults)) == (not restarts)
+
+
+@pytest.mark.parametrize("has_leader", [True, False])
+def test_a_member_that_has_started_since_the_plan_is_judged_again(monkeypatch, has_leader) -> None:
+    server = FakeServer(REJOINS, serves=False)
+    view = SimpleNamespace(error=REJOINS, is_manager=False, is_leaderless=False, managers={})
+    monkeypatch.setattr(engines, "local_swarm", lambda _: view)
+    plan = planned(monkeypatch, {"db": server}, "ephemeral", has_leader=has_leader)
+    server.serves = True
+    assert "could delete the ephemeral database" in carry_out(plan)
+    assert not server.restarts
+
+
+@pytest.mark.parametrize("members", [{}, {"galera": "galera"}])
+@pytest.mark.parametrize(("pinned_to", "restarts"), [("a", [1, 0]), ("elsewhere", [1, 1])])
+def test_the_next_server_waits_for_the_services_of_the_last(
+    monkeypatch, members, pinned_to, restarts
+) -> None:
+    servers = [FakeServer(name=name, members=members, ready="etcd", returns=False) for name in "ab"]
+    placement = {"Constraints": [f"node.labels.galera-swarm.server=={pinned_to}"]}
+    services = {"etcd": {"Spec": {"TaskTemplate": {"Placement": placement}}}}
+    monkeypatch.setattr(engines, "START_SECONDS", 0)
+    carry_out(engines.plan_restarts(servers, guard(monkeypatch, servers, services=services)))
+    assert [server.restarts for server in servers] == restarts

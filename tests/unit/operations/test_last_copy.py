@@ -6,10 +6,26 @@ from unittest.mock import Mock
 
 import pytest
 
+from client.declared import Declared
+from client.hosts import hosts
 from operations.drill.plan import plan
-from operations.last_copy import in_memory, only_copies
+from operations.last_copy import volatile_data
+from operations.repair.restarts import Restarts
+from operations.repair.services import plan_services
 from settings.default_tls import _LABEL
+from settings.last_copy import judge_restart
 from tests.unit.operations.test_drill import MEMBER, outputs
+
+
+def is_reverted(service: str, fake_stack: Mock, shown: dict) -> bool:
+    """Whether `up` repairs a service whose image was changed by hand; otherwise it has to say why not."""
+    recorded = {"taskSpec": {"containerSpec": {"image": "declared"}}}
+    declared = Declared(services={service: 1}, definitions={service: recorded}, urns={service: ["urn"]})
+    spec = {"Mode": {}, "TaskTemplate": {"ContainerSpec": {"Image": "by hand"}}}
+    live = {service: {"Spec": spec, "PreviousSpec": spec}}
+    found = plan_services(declared, live, Restarts(fake_stack, shown, live))
+    assert ("could delete" in "".join(found.faults)) != bool(found.repairs)
+    return bool(found.repairs)
 
 
 @pytest.mark.parametrize(
@@ -21,8 +37,12 @@ def test_namespaces_are_read_from_the_deployed_files(storage, copies, is_lost) -
     file = {"type": "docker:index/secret:Secret", "urn": "urn::node-1-conf", "inputs": {"data": data}}
     shown = outputs(aerospike={"nodes": [{"node": f"node-{n}", "server": f"db-{n}"} for n in (1, 2)]})
     fake_stack = Mock(resources=lambda **_: [file])
-    assert list(only_copies(fake_stack, shown)) == ["db-1"] * is_lost
-    assert bool(in_memory(fake_stack, shown)) == (storage == "memory")
+    data = volatile_data(fake_stack, shown)
+    assert bool(judge_restart(data, ["db-1"]).lost) == is_lost
+    assert bool(judge_restart(data, ["db-1", "db-2"]).lost) == (storage == "memory")
+    assert not judge_restart(data, ["db-3"], unchecked=["aerospike"]).lost
+    assert is_reverted("node-1", fake_stack, shown) != is_lost
+    assert is_reverted("galera-1", fake_stack, shown)
 
 
 @pytest.mark.parametrize(
@@ -35,7 +55,11 @@ def test_a_single_ephemeral_member_is_an_only_copy(storage, members, is_lost) ->
         "taskSpec": {"containerSpec": {"env": {"GALERA_STORAGE": storage}}},
     }
     fake_stack = Mock(resources=lambda: [{"type": "docker:index/service:Service", "outputs": spec}])
-    assert list(only_copies(fake_stack, outputs(members))) == ["db-1"] * is_lost
+    shown = outputs(members)
+    assert bool(judge_restart(volatile_data(fake_stack, shown), ["db-1"]).lost) == is_lost
+    (service,) = hosts(shown)["db-1"].members.values()
+    assert is_reverted(service, fake_stack, shown) != is_lost
+    assert is_reverted("load-balancer-1", fake_stack, shown)
 
 
 def test_a_drill_does_not_reboot_the_only_copy() -> None:

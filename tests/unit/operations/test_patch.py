@@ -12,6 +12,7 @@ from operations.errors import OperationError
 from operations.patch import rolling
 from operations.patch.rolling import Patching
 from operations.patch.server import Updates
+from settings.last_copy import ephemeral_database
 
 NAMES = ("db-1", "db-2", "db-3")
 
@@ -62,7 +63,7 @@ class FakeStack:
         servers = {name: FakeServer(name, self) for name in NAMES}
         given = {"fragile": dict.fromkeys(NAMES, ()), "silenced": lambda _: nullcontext(), **options}
         fakes: dict[str, Any] = {"servers": servers, "swarm": self}
-        Patching(chosen=NAMES, readiness=self.readiness, **fakes, **given).run()
+        Patching(chosen=NAMES, readiness=self.readiness, **fakes, **{"volatile": (), **given}).run()
 
 
 @dataclass
@@ -190,10 +191,10 @@ def test_which_services_lose_their_quorum_without_a_server(
 
 
 def test_an_accepted_outage_does_not_delete_the_only_copy(monkeypatch: pytest.MonkeyPatch) -> None:
-    stack, copies = FakeStack(), {"db-1": "the ephemeral database"}
-    with pytest.raises(OperationError, match="only copy of the ephemeral database on db-1"):
-        stack.patch(only_copies=copies, allow_downtime=True)
+    stack, copies = FakeStack(), [ephemeral_database(["db-1"])]
+    with pytest.raises(OperationError, match="draining db-1 could delete the ephemeral database"):
+        stack.patch(volatile=copies, allow_downtime=True)
     assert stack.order == []
     monkeypatch.setenv("GALERA_SWARM_RESTART", "anyway")
-    stack.patch(only_copies=copies)
+    stack.patch(volatile=copies)
     assert stack.pending == set()

@@ -11,6 +11,7 @@ from client.server_survey import Survey
 from operations.repair import rejoin
 from providers.ssh import SshError
 from providers.swarm.docker_view import LocalSwarm
+from settings.last_copy import memory_namespace
 from tests.unit.client.test_server_faults import OUTPUTS, STOPPED, surveys
 from tools.errors import ToolError
 
@@ -31,7 +32,7 @@ def reset(monkeypatch, ran: list[str], case: dict) -> None:
     monkeypatch.setattr(rejoin, "BLIP_SECONDS", 0)
     monkeypatch.setattr(rejoin, "_survey", lambda host: Mock(side_effect=[seen[host.name]])())
     monkeypatch.setattr(rejoin, "query", lambda *_: answer)
-    monkeypatch.setattr(rejoin, "in_memory", lambda *_, **__: case.get("memory", {}))
+    monkeypatch.setattr(rejoin, "volatile_data", lambda *_: case.get("memory", []))
     monkeypatch.setattr(rejoin.Rejoin, "_run", lambda _self, _doing, _command, stdin, _: ran.append(stdin))
     stack, health = Mock(resources=lambda **_: case.get("state", state)), lambda: case.get("health", [])
     rejoin.Rejoin(stack=stack, outputs=outputs, host=hosts(outputs)["a"], health=health).reset()
@@ -46,7 +47,7 @@ def reset(monkeypatch, ran: list[str], case: dict) -> None:
         ({"health": ["galera-2 is parked"]}, "galera-2 is parked"),
         ({"outputs": {"swarm": {"managers": ["a"]}}}, "the swarm cannot do without a"),
         ({"size": "1"}, "may have writes that they lack"),
-        ({"memory": {"a": "a namespace"}}, "the only copy of a namespace"),
+        ({"memory": [memory_namespace("test", "ab", 1)]}, "could delete .* namespace test"),
         ({"a": FOREIGN}, "another swarm, which has the services shop"),
         ({"a": Survey()}, "not prepared"),
         ({"state": []}, "records no preparation"),

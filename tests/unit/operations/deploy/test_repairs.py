@@ -129,7 +129,7 @@ def test_pulumi_does_not_run_against_another_swarm(monkeypatch, tmp_path, verb) 
 def test_services_wait_until_the_first_server_is_a_manager(is_manager) -> None:
     declared = Declared(services={"a": 1}, definitions={"a": {}}, urns={"a": ["urn"]})
     diagnosis = Mock(swarm=Mock(services={}), surveys={"db-1": Mock(local=Mock(is_manager=is_manager))})
-    plan = drift._plan_services(declared, diagnosis, "db-1")
+    plan = drift._plan_services(declared, diagnosis, "db-1", Mock())
     assert (len(plan.repairs), len(plan.faults)) == (is_manager, not is_manager)
 
 
@@ -174,7 +174,9 @@ def test_a_change_by_hand_counts_while_it_differs_from_the_state(state, change, 
     spec = {"Mode": {"Global": {}}, "TaskTemplate": {"ContainerSpec": container}}
     definition = {"taskSpec": {"containerSpec": recorded | {"args": ["[secret]"]}}}
     declared = Declared(services={"a": 0}, definitions={"a": definition}, urns={"a": ["urn"]})
-    plan = plan_services(declared, {"a": {"Spec": spec, "UpdateStatus": {"State": state}}})
+    plan = plan_services(
+        declared, {"a": {"Spec": spec, "UpdateStatus": {"State": state}}}, Mock(service_obstacle=lambda _: "")
+    )
     assert len(plan.repairs) == repairs
 
 

@@ -1,0 +1,106 @@
+"""The guards of the repairs that restart something, and their only way to restart Docker."""
+
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any
+
+from client.hosts import Host, hosts
+from client.members import SSH_SECONDS, query
+from client.outputs import Outputs
+from client.stack import DeployedStack
+from components.host.engine import restart_script
+from operations.last_copy import volatile_data
+from providers.ssh import SshError, connect
+from providers.swarm.docker_view import SERVER_LABEL
+from settings.last_copy import Kind, Volatile, judge_restart
+
+#: Docker would not start on a full disk, and its restart stops containers that are not ours.
+_OBSTACLE = """
+[ "$(df -Pm "$(docker info -f '{{.DockerRootDir}}')" | awk 'END { print $4 }')" -gt 256 ] ||
+  echo "free some disk space, and run up again"
+[ "$(docker ps -q)" = "$(docker ps -q --filter label=com.docker.swarm.task)" ] ||
+  echo "Docker has to restart, so stop your own containers there, and run up again"
+"""
+#: The services that have a running container there whose health check, if any, has succeeded.
+_READY = """
+timeout 20 docker ps --filter health=healthy --filter health=none \
+  --format '{{.Label "com.docker.swarm.service.name"}}'
+"""
+
+
+@dataclass
+class Restarts:
+    """services: the swarm's, from `docker service inspect`; empty without a leader."""
+
+    stack: DeployedStack
+    outputs: Outputs
+    services: Mapping[str, Any]
+    _stopped: dict[str, set[str]] = field(default_factory=dict, init=False)
+
+    @cached_property
+    def _data(self) -> list[Volatile]:
+        return volatile_data(self.stack, self.outputs)
+
+    def service_obstacle(self, service: str) -> str:
+        """Why Pulumi must not restart a service, one container at a time; empty if it may."""
+        nodes = self.outputs.get("aerospike", {}).get("nodes", ())
+        places = [("aerospike", node["server"]) for node in nodes if node["node"] == service]
+        servers = hosts(self.outputs).values()
+        places += [("database", host.name) for host in servers if service in host.members.values()]
+        for kind, server in places:
+            if refusal := judge_restart([data for data in self._data if data.kind == kind], [server]).refusal:
+                return f"its restart {refusal}"
+        return ""
+
+    def docker_obstacle(self, host: Host, *, in_turn: bool) -> str:
+        """Why Docker must not restart there, with the fix; empty if it may. Raises SshError.
+
+        in_turn: a running member restarts only while all are Synced. No repair waits for Aerospike.
+        """
+        held = [data for data in self._data if data.kind != "database" or not is_idle(host)]
+        unchecked: list[Kind] = ["aerospike"] if in_turn else ["aerospike", "database"]
+        if refusal := judge_restart(held, [host.name], unchecked=unchecked).refusal:
+            return f"a restart of Docker {refusal}"
+        return "; ".join(_run(host, _OBSTACLE).strip().splitlines())
+
+    def restart_docker(self, host: Host, *, in_turn: bool) -> str:
+        """Restart it, or return the obstacle. The plan may be minutes old by now. Raises SshError."""
+        if obstacle := self.docker_obstacle(host, in_turn=in_turn):
+            return obstacle
+        if in_turn and not is_idle(host) and not all(map(serves, hosts(self.outputs).values())):
+            return "run up again when all members are Synced"
+        self._stopped[host.name] = {*_run(host, _READY).split()} & self._pinned_to(host)
+        _run(host, restart_script(host.name))
+        return ""
+
+    def is_back(self, host: Host) -> bool:
+        """Whether its members are Synced, and its load balancer, voters and agents run as before."""
+        with suppress(SshError):
+            return serves(host) and self._stopped[host.name] <= {*_run(host, _READY).split()}
+        return False
+
+    def _pinned_to(self, host: Host) -> set[str]:
+        """The swarm may start other services elsewhere."""
+        pinned = f"node.labels.{SERVER_LABEL}=={host.name}"
+        return {
+            name
+            for name, service in self.services.items()
+            if pinned in ((service["Spec"]["TaskTemplate"].get("Placement") or {}).get("Constraints") or ())
+        }
+
+
+def _run(host: Host, script: str) -> str:
+    with connect(host.target(), deadline_seconds=SSH_SECONDS) as session:
+        return session.must("bash -s", stdin=script, doing="restarting Docker", timeout_seconds=1800)
+
+
+def is_idle(host: Host) -> bool:
+    """Whether no database server runs there."""
+    return all(query(host, service).state in ("not running", "parked") for service in host.members.values())
+
+
+def serves(host: Host) -> bool:
+    """Whether all its members are Synced."""
+    return all(query(host, service).serves for service in host.members.values())

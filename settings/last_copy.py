@@ -1,0 +1,69 @@
+"""The one rule for whether a restart can delete data. Changes, repairs, `patch`, `rejoin` and `drill` ask it.
+
+The program and the commands each describe the deployed data in their own way (`components/data_guard.py`,
+`operations/last_copy.py`), and neither decides anything.
+"""
+
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass
+from typing import Literal
+
+from providers.restart_check import RESTART_ANYWAY, RESTART_VARIABLE, is_forced
+
+Kind = Literal["database", "aerospike"]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Volatile:
+    """Data that exists only in running containers.
+
+    name: in words. servers: those that hold a part of it. copies: on how many of them each record is.
+    """
+
+    kind: Kind
+    name: str
+    servers: frozenset[str]
+    copies: int
+
+
+def ephemeral_database(servers: Iterable[str]) -> Volatile:
+    """Members on one server count once, because a restart of Docker stops them together."""
+    holders = frozenset(servers)
+    return Volatile(kind="database", name="the ephemeral database", servers=holders, copies=len(holders))
+
+
+def memory_namespace(name: str, servers: Iterable[str], replication_factor: int) -> Volatile:
+    """An Aerospike namespace with `storage: memory`."""
+    holders, words = frozenset(servers), f"Aerospike's in-memory namespace {name}"
+    copies = min(len(holders), replication_factor)
+    return Volatile(kind="aerospike", name=words, servers=holders, copies=copies)
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """lost: the data that the restart could delete, in words; empty if it is safe."""
+
+    lost: str
+
+    @property
+    def refusal(self) -> str:
+        """The rest of a sentence about the restart; empty if it is safe, or the operator accepts the loss."""
+        if not self.lost or is_forced():
+            return ""
+        override = f"{RESTART_VARIABLE}={RESTART_ANYWAY}"
+        return f"could delete {self.lost}; save that data, and accept the loss with {override}"
+
+
+def judge_restart(
+    data: Iterable[Volatile], servers: Collection[str], *, unchecked: Collection[Kind] = ()
+) -> Verdict:
+    """Judge a restart of containers on servers that may be down at the same time.
+
+    unchecked: the kinds whose other copies the caller does not wait for, so that none of them counts.
+    """
+    lost = (
+        one.name
+        for one in data
+        if len(one.servers & {*servers}) >= (1 if one.kind in unchecked else max(1, one.copies))
+    )
+    return Verdict(" and ".join(dict.fromkeys(lost)))
