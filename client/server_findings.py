@@ -36,7 +36,7 @@ class Remedy(Enum):
     REMOUNT = "Look for the cause with `dmesg` there, repair the filesystem, and reboot the server."
     MOUNT = "Attach or unlock the disk, and mount it (docs/how-to/encrypted-disks.md)."
     BY_HAND = f"The other servers cannot carry the stack while it rejoins: see {RUNBOOK}"
-    FIREWALL = "Run `galera-swarm ssh {server} /usr/local/sbin/galera-swarm-firewall`."
+    FIREWALL = "Run `galera-swarm up`, which loads them again."
     FORWARD = "Run `sudo sysctl -w net.ipv4.ip_forward=1` there, and set it to 1 in your hardening rules."
     MEMORY = "Stop other programs there, lower database.bufferPoolMb, or use a larger server."
     BOOT = f"Correct that before its next reboot: see {_BOOT}"
@@ -45,7 +45,7 @@ class Remedy(Enum):
     @property
     def is_repaired_by_up(self) -> bool:
         """Whether `up` ends the fault without another step."""
-        return self in (Remedy.UP, Remedy.RESTART)
+        return self in (Remedy.UP, Remedy.RESTART, Remedy.FIREWALL)
 
 
 @dataclass(frozen=True)

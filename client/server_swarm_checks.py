@@ -15,7 +15,7 @@ _DAMAGED_STORE = re.compile(
 )
 #: A manager's failed attempt can leave its Raft log locked and its port bound, which fails later attempts.
 _REJOIN_ERRORS = ("failed to rejoin cluster", "file already locked", "bind: address already in use")
-_LOST_PORT = re.compile("port is already allocated")
+LOST_PORT_ERROR = re.compile("port is already allocated")
 
 
 def needs_restart(local: LocalSwarm) -> bool:
@@ -81,7 +81,7 @@ def lost_task(server: Server) -> str:
 
 
 def lost_port(server: Server) -> str:
-    return _failing(server, _LOST_PORT)
+    return _failing(server, LOST_PORT_ERROR)
 
 
 def damaged_image(server: Server) -> str:

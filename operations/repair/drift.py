@@ -12,9 +12,11 @@ from client.hosts import Host, hosts
 from client.members import query
 from client.server_faults import Diagnosis, Remedy
 from client.server_survey import Survey, survey
+from client.server_swarm_checks import LOST_PORT_ERROR
 from client.stack import DeployedStack, NotDeployedError
 from operations.repair.accounts import plan_accounts
-from operations.repair.engines import has_leaked_port, nodes_with_lost_tasks, plan_restarts, plan_revival
+from operations.repair.engines import LOST_PORT, has_leaked_port, plan_restarts, plan_revival
+from operations.repair.firewall import firewall_repair
 from operations.repair.nodes import node_repair
 from operations.repair.plan import Plan, Repair
 from operations.repair.restarts import Restarts
@@ -36,7 +38,6 @@ class _Findings:
     plan: Plan = field(default_factory=Plan)
     survey: Survey | None = None
     has_leaked_port: bool = False
-    stuck_nodes: list[str] = field(default_factory=list)
 
 
 def plan_repairs(stack: DeployedStack, seconds: int = _SECONDS) -> Plan:
@@ -71,10 +72,8 @@ def _examine(stack: DeployedStack, seconds: int) -> Plan:
     first = next(iter(hosts(outputs)))  # Pulumi's Docker provider talks to this server only
     restarts = Restarts(stack, outputs, diagnosis.swarm.services)
     plan.add(_plan_services(declared, diagnosis, first, restarts))
-    nodes = {node for one in found for node in one.stuck_nodes}
-    names = {name for name in diagnosis.surveys if diagnosis.node_id(name) in nodes}
-    stuck = [one.host for one in found if one.has_leaked_port or one.host.name in names]
-    plan.add(_plan_servers(stack, diagnosis, stuck, restarts))
+    leaking = [one.host.name for one in found if one.has_leaked_port]
+    plan.add(_plan_servers(stack, diagnosis, leaking, restarts))
     if diagnosis.leads_another_swarm(first):
         plan.refusal = (
             f"{first} manages another swarm than the other servers, and Pulumi would act on that swarm;"
@@ -96,16 +95,24 @@ def _plan_services(declared: Declared, diagnosis: Diagnosis, first: str, restart
     return Plan(faults=[*plan.faults, *postponed])
 
 
-def _plan_servers(stack: DeployedStack, diagnosis: Diagnosis, stuck: list[Host], restarts: Restarts) -> Plan:
+def _plan_servers(stack: DeployedStack, diagnosis: Diagnosis, leaking: list[str], restarts: Restarts) -> Plan:
+    """leaking: the servers with a lost port. A restart would not free a port that a container has."""
     plan, servers = Plan(), hosts(diagnosis.outputs)
-    for fault in diagnosis.faults():
+    stuck = dict.fromkeys(leaking, LOST_PORT)
+    broken = [fault for fault in diagnosis.faults() if not fault.remedy.is_repaired_by_up]
+    plan.unchecked += (f"server {fault}" for fault in broken)
+    for fault in diagnosis.findings():
         if fault.remedy is Remedy.UP:
             plan.repairs.append(node_repair(fault, diagnosis, stack.resources()))
-        elif fault.remedy is not Remedy.RESTART:
-            plan.unchecked.append(f"server {fault}")
+        elif fault.remedy is Remedy.FIREWALL:
+            plan.repairs.insert(0, firewall_repair(fault, servers[fault.server]))
+        elif fault.remedy is Remedy.RESTART and not LOST_PORT_ERROR.search(fault.problem):
+            stuck.setdefault(fault.server, fault.problem)
+    for fault in broken:  # it would not come back, and the others would wait for it
+        stuck.pop(fault.server, None)
     try:
         if diagnosis.manager:
-            plan.add(plan_restarts(stuck, restarts))
+            plan.add(plan_restarts([(servers[name], fault) for name, fault in stuck.items()], restarts))
         else:
             reached = [servers[name] for name in diagnosis.surveys]
             plan.add(plan_revival(reached, restarts))
@@ -129,8 +136,6 @@ def _on_server(host: Host, declared: Declared, root: Callable[[], str], seconds:
             if found.survey.engine:
                 return found
             found.has_leaked_port = has_leaked_port(session)
-            if found.survey.nodes:
-                found.stuck_nodes = nodes_with_lost_tasks(session)
             for member, service in host.members.items():
                 if has_inventory(answer := query(session, service)):
                     has = take_inventory(session, service, declared.users)

@@ -9,11 +9,13 @@ Docker stores a container's ports before it stores whose they are. After a crash
 the ports for nobody until its next start (libnetwork, cleanupLocalEndpoints).
 
 A node with a full disk cannot store a new task, and never reports on it again (swarmkit, updateTaskStatus).
+
+Docker creates its iptables chains only when it starts, so they stay away after a flush.
 """
 
 import re
 from collections import Counter
-from collections.abc import Callable, Collection, Generator, Iterable, Iterator
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Sequence
 from contextlib import suppress
 
 from client.hosts import Host
@@ -25,7 +27,7 @@ from providers.patience import START_SECONDS, Patience
 from providers.ssh import Session, SshError, connect
 from providers.swarm.docker_view import LocalSwarm, local_swarm
 
-_LOST, _STOPPED = "Docker has lost a task or a port", "the swarm manager has stopped"
+LOST_PORT, _STOPPED = "Docker has lost a port", "the swarm manager has stopped"
 _RESTARTS = "Docker restarts there with all its containers"
 #: Why tasks failed to start within the last minute, and the ports of the running containers.
 _PORTS = """
@@ -43,31 +45,28 @@ def has_leaked_port(server: Session) -> bool:
     return done.ok and any(n > 1 and all(port not in one for one in used) for port, n in refused.items())
 
 
-def nodes_with_lost_tasks(manager: Session) -> list[str]:
-    """The ids of the nodes on which a task has been Accepted for a minute; that state lasts milliseconds."""
-    tasks = "--no-resolve --filter desired-state=running --format '{{.Node}} {{.CurrentState}}'"
-    script = f"docker node ps {tasks} $(docker node ls -q)"
-    done = manager.run("timeout 10 sh", stdin=script, timeout_seconds=30)
-    return re.findall(r"^(\w+) Accepted (?!.*second).* ago$", done.stdout, re.MULTILINE)
-
-
-def plan_restarts(stuck: Iterable[Host], restarts: Restarts) -> Plan:
-    """For servers with a lost task or port. Raises SshError."""
-    able, plan = _restartable(stuck, _LOST, restarts, in_turn=True)
+def plan_restarts(stuck: Sequence[tuple[Host, str]], restarts: Restarts) -> Plan:
+    """For servers with a fault that a restart ends, in a swarm with a leader. Raises SshError."""
+    able, plan = _restartable(stuck, restarts, in_turn=True)
     if able:
-        action = f"{_RESTARTS}, but under a running member only while all members are Synced"
-        fault = f"{_names(able)}: {_LOST}"
+        action = f"{_RESTARTS}, one server at a time, and under a running member only while all are Synced"
+        faults = {fault: [host for host, its in stuck if its == fault and host in able] for _, fault in stuck}
+        fault = "; ".join(f"{_names(servers)}: {fault}" for fault, servers in faults.items() if servers)
         plan.repairs.append(Repair(fault=fault, action=action, carry_out=lambda: _in_turn(able, restarts)))
     return plan
 
 
 def _restartable(
-    servers: Iterable[Host], fault: str, restarts: Restarts, *, in_turn: bool
+    stuck: Iterable[tuple[Host, str]], restarts: Restarts, *, in_turn: bool
 ) -> tuple[list[Host], Plan]:
     """The servers whose Docker can restart, and a plan that names the obstacles on the others."""
-    obstacles = [(host, restarts.docker_obstacle(host, in_turn=in_turn)) for host in servers]
-    faults = [f"{host.name}: {fault}; {obstacle}" for host, obstacle in obstacles if obstacle]
-    return [host for host, obstacle in obstacles if not obstacle], Plan(faults=faults)
+    able, plan = [], Plan()
+    for host, fault in stuck:
+        if obstacle := restarts.docker_obstacle(host, in_turn=in_turn):
+            plan.faults.append(f"{host.name}: {fault}; {obstacle}")
+        else:
+            able.append(host)
+    return able, plan
 
 
 def _names(servers: Iterable[Host]) -> str:
@@ -115,7 +114,7 @@ def plan_revival(servers: Iterable[Host], restarts: Restarts) -> Plan:
         return Plan()
     running = sum(view.is_leaderless for _, view in views)
     total = max([running + len(stopped), *(len(view.managers) for _, view in views)])
-    able, plan = _restartable(stopped, _STOPPED, restarts, in_turn=False)
+    able, plan = _restartable([(host, _STOPPED) for host in stopped], restarts, in_turn=False)
     needed = max(1, total // 2 + 1 - running)
     if len(able) < needed:  # without a leader, no container would start again
         plan.faults += [

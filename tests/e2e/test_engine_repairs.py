@@ -38,9 +38,7 @@ def test_a_power_cut_while_a_container_starts(site: Site) -> None:
     power_cut([victim], lambda: None)
     undo([victim])
     await_condition("Docker to refuse the member's port", site.has_refused_port, 180, every=2)
-    assert (
-        f"{victim.name}: Docker has lost a task or a port; Docker restarts" in site.command("preview").stdout
-    )
+    assert f"{victim.name}: Docker has lost a port; Docker restarts" in site.command("preview").stdout
     assert not site.cluster.synced()
     repaired = site.up()
     assert repaired.returncode == 0, repaired.stdout + repaired.stderr

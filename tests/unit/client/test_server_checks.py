@@ -164,7 +164,7 @@ def test_status_and_doctor_agree_on_findings_severities_and_fixes(drawn: dict[st
 def test_a_flushed_filter_gives_both_findings_and_leaves_the_server_a_working_node() -> None:
     diagnosis = status({"db-2": Damage({"jump": "PREROUTING DOCKER"})})[0].diagnosis
     found = [(fault.topic, fault.remedy.is_repaired_by_up) for fault in diagnosis.findings()]
-    assert (found, diagnosis.faults()) == ([("firewall", False), ("chains", True)], [])
+    assert (found, diagnosis.faults()) == ([("firewall", True), ("chains", True)], [])
 
 
 def test_doctor_names_a_missing_leader_and_a_server_that_it_could_not_check() -> None:

@@ -121,36 +121,22 @@ def test_a_port_is_leaked_only_if_no_container_has_it(output, ok, is_leaked) -> 
 )
 def test_a_restart_spares_a_member_that_is_needed(monkeypatch, serving, leaking, foreign, restarts) -> None:
     servers = [FakeServer(name=n, serves=n in serving, obstacle="stop them" * (n in foreign)) for n in "abc"]
-    plan = engines.plan_restarts([one for one in servers if one.name in leaking], guard(monkeypatch, servers))
+    stuck = [(one, "stuck") for one in servers if one.name in leaking]
+    plan = engines.plan_restarts(stuck, guard(monkeypatch, servers))
     assert not any(one.restarts for one in servers)
     assert "".join(fault[0] for fault in plan.faults) == foreign
     carry_out(plan)
     assert [one.restarts for one in servers] == restarts
 
 
-@pytest.mark.parametrize(
-    ("state", "nodes"),
-    [
-        ("Accepted about a minute ago", ["b"]),
-        ("Accepted 3 days ago", ["b"]),
-        ("Accepted 59 seconds ago", []),
-        ("Accepted less than a second ago", []),
-        ("Preparing 9 minutes ago", []),
-        ("Starting 2 hours ago", []),
-    ],
-)
-def test_a_task_is_lost_if_it_stays_accepted(state, nodes) -> None:
-    output = f"a Running 2 days ago\nb {state}\nc Running 2 seconds ago\n"
-    fake_session = SimpleNamespace(run=lambda *_, **__: SimpleNamespace(stdout=output))
-    assert engines.nodes_with_lost_tasks(fake_session) == nodes
-
-
 def planned(monkeypatch, servers, storage, *, has_leader, memory="") -> Plan:
     """With a leader each server has lost a port, and without a leader each manager has stopped."""
-    found = Mock(manager=has_leader, faults=list, surveys=dict.fromkeys(servers, Mock()), outputs={})
+    found = Mock(
+        manager=has_leader, faults=list, findings=list, surveys=dict.fromkeys(servers, Mock()), outputs={}
+    )
     data = [ephemeral_database(servers)] * (storage == "ephemeral")
     data += [memory_namespace(memory, servers, 2)] * bool(memory)
-    return drift._plan_servers(Mock(), found, [*servers.values()], guard(monkeypatch, servers.values(), data))
+    return drift._plan_servers(Mock(), found, [*servers], guard(monkeypatch, servers.values(), data))
 
 
 @pytest.mark.parametrize("has_leader", [True, False])
@@ -215,6 +201,7 @@ def test_the_next_server_waits_for_the_services_of_the_last(
     servers = [FakeServer(name=name, members=members, ready="etcd", returns=False) for name in "ab"]
     placement = {"Constraints": [f"node.labels.galera-swarm.server=={pinned_to}"]}
     services = {"etcd": {"Spec": {"TaskTemplate": {"Placement": placement}}}}
+    stuck = [(server, "stuck") for server in servers]
     monkeypatch.setattr(engines, "START_SECONDS", 0)
-    carry_out(engines.plan_restarts(servers, guard(monkeypatch, servers, services=services)))
+    carry_out(engines.plan_restarts(stuck, guard(monkeypatch, servers, services=services)))
     assert [server.restarts for server in servers] == restarts

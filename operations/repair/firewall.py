@@ -1,0 +1,29 @@
+"""Closes a server's ports where its own service has not: it was stopped, or is of an earlier release."""
+
+from collections.abc import Iterator
+
+from client.hosts import Host
+from client.members import SSH_SECONDS
+from client.server_faults import Fault
+from components.host.firewall import PROGRAM_PATH
+from components.host.priority import SERVICE
+from operations.repair.plan import Repair
+from providers.ssh import connect
+
+#: Starting the service does not start Docker.
+_LOAD = f"""set -e
+sh {PROGRAM_PATH}
+[ -x /usr/local/sbin/{SERVICE} ] || exit 0
+if [ -d /run/systemd/system ]; then systemctl restart {SERVICE}; else /usr/local/sbin/{SERVICE} start; fi
+"""
+
+
+def firewall_repair(fault: Fault, host: Host) -> Repair:
+    """No container restarts for it."""
+
+    def load() -> Iterator[str]:
+        yield f"{host.name}: loading the firewall's rules"
+        with connect(host.target(), deadline_seconds=SSH_SECONDS) as session:
+            session.must("sh -s", stdin=_LOAD, doing="loading the firewall's rules", timeout_seconds=120)
+
+    return Repair(fault=f"{host.name}: {fault.problem}", action="they are loaded again", carry_out=load)
