@@ -354,7 +354,12 @@ MODULES = (
     Module(
         "config", 1, 16, "commands/configuration.py operations/stack_file/ operations/deploy/stack_config.py"
     ),
-    Module("engine_repairs", 9, 30, "operations/repair/engines components/host/shell/manager_restart"),
+    Module(
+        "engine_repairs",
+        10,
+        30,
+        "operations/repair/engines operations/repair/restarts components/host/shell/manager_restart",
+    ),
     Module("firewall_flush", 5, 34, "components/host/shell/firewall components/host/shell/priority"),
     Module("rejoin", 16, 33, "operations/repair/nodes operations/repair/rejoin client/server_"),
     Module("rejoin_existing", 8, 40, "operations/repair/rejoin.py"),

@@ -1,5 +1,6 @@
 """States that Docker does not leave by itself, and that `up` repairs."""
 
+import re
 from collections.abc import Iterator
 
 import pytest
@@ -46,6 +47,27 @@ def test_a_power_cut_while_a_container_starts(site: Site) -> None:
     assert site.cluster.synced()
     again = site.up()
     assert "restarting Docker" not in again.stdout + again.stderr
+
+
+def test_a_firewall_script_that_deletes_all_chains(site: Site) -> None:
+    spared, running, stopped = site.servers()
+    daemon = spared.run("cat /run/docker.pid")
+    for victim in (running, stopped):
+        victim.run("iptables -w -P FORWARD ACCEPT; iptables -w -F; iptables -w -X || true")
+    await_condition(
+        "the stack's rules",
+        lambda: all("GALERA-SWARM" in victim.run("iptables -w -S INPUT") for victim in (running, stopped)),
+        30,
+    )
+    stopped.run("docker stop -t 120 $(docker ps -qf name=galera-)")
+    assert f"{stopped.name}: Docker's iptables chains are gone" in site.command("preview").stdout
+    repaired = site.up()
+    shown = repaired.stdout + repaired.stderr
+    assert repaired.returncode == 0, shown
+    steps = re.findall(r"^(?:(\S+): restarting Docker.*|waiting for (\S+))$", shown, re.MULTILINE)
+    assert steps == [(stopped.name, ""), ("", stopped.name), (running.name, ""), ("", running.name)], shown
+    assert site.cluster.synced()
+    assert spared.run("cat /run/docker.pid") == daemon
 
 
 def test_most_managers_stop_on_full_disks(site: Site) -> None:
