@@ -10,7 +10,7 @@ from tests.e2e.fresh_machine import Terminal, fresh_machine
 _COUNT_MEMBERS = "SELECT CONCAT('members: ', COUNT(*)) FROM mysql.wsrep_cluster_members;"
 ANSWERS = {
     r"\[Y/n\]": "y\r",
-    r"MariaDB \[\(none\)\]> ": f"{_COUNT_MEMBERS}\rquit\r",
+    r"galera-\d \[\(none\)\]> ": f"{_COUNT_MEMBERS}\rquit\r",
     r"Do you want to perform this update\?": "yes\r",
     r"\[y/N\]": "y\r",
     r"Type prod to": "prod\r",
