@@ -19,7 +19,6 @@ from queue import Empty, Queue
 from threading import Thread
 from typing import IO
 
-from client.accounts import take_inventory
 from client.hosts import Host, hosts
 from client.members import Answer, Member, is_writer, members_of, query, query_all, writer_of
 from client.outputs import Outputs
@@ -92,6 +91,8 @@ def _run_shell(in_member: InMember, options: list[str]) -> int:
 
 def _warn_of_variables(host: Host, member: Member) -> None:
     """The statements have run, so a failure here must not hide their exit status. `status` checks again."""
+    from client.accounts import take_inventory  # it loads Pulumi, which would slow down every `sql`
+
     with suppress(SshError):
         for changed in take_inventory(host, member.service).changed_variables:
             print(f"warning: {variable_warning(changed, [member.name])}", file=sys.stderr)
