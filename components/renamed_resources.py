@@ -46,4 +46,4 @@ def rename_check(
     # An error before the stack is registered makes the SDK stop a gRPC server that is still starting, which
     # crashes the program without a message.
     stack = pulumi.runtime.get_root_resource()
-    return stack and pulumi.ResourceOptions(depends_on=stack.urn.apply(check))
+    return pulumi.ResourceOptions(depends_on=stack.urn.apply(check)) if stack else None
