@@ -27,8 +27,6 @@ from .upload_files import CutOffError, Unpacked, unpack
 #: The file with the volume's IDs. It is not hidden, so that `rm -r *` makes the volume a new volume too.
 MARKER = "galera-swarm-volume.txt"
 _POLL_SECONDS, _RETRY_SECONDS = 15, 30
-#: How many differing files a restore names.
-_NAMED = 20
 
 
 def poll(agent: Agent) -> float:
@@ -248,6 +246,6 @@ def _report(backup: Uploads, found: Unpacked) -> None:
     if found.differing:
         log_line(
             f"{OMITTED}{len(found.differing)} files differ from the backup and were kept:"
-            f" {', '.join(ascii(name) for name in found.differing[:_NAMED])}. Where a file was in the way,"
+            f" {', '.join(ascii(name) for name in found.differing)}. Where a file was in the way,"
             f" the backup's version is beside it, with .from-{backup.id[:8]} in its name"
         )
