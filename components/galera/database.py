@@ -10,9 +10,9 @@ from components.data_guard import ephemeral_members
 from components.etcd import Etcd
 from components.galera.cluster_args import ClusterArgs
 from components.galera.datacenters import segment_template, segments_of_servers
-from components.galera.homogeneous import EtcdDoor, HomogeneousGalera, HomogeneousGaleraArgs
+from components.galera.homogeneous import EtcdEndpoint, HomogeneousGalera, HomogeneousGaleraArgs
 from components.galera.ordered import Galera, GaleraArgs, volume_name
-from components.galera.places import SeatedService
+from components.galera.places import MemberService
 from components.galera.timeouts import galera_environment
 from components.galera.tls import member_tls
 from components.infrastructure import Infrastructure
@@ -111,11 +111,11 @@ def _init_scripts(settings: Settings) -> InitScripts:
     )
 
 
-def _services(infra: Infrastructure) -> list[SeatedService]:
+def _services(infra: Infrastructure) -> list[MemberService]:
     settings = infra.settings
     is_persistent = settings.database.storage == "persistent"
     return [
-        SeatedService(
+        MemberService(
             service=service,
             port=port,
             hosts=[infra.hosts[member.server.name] for member in members],
@@ -127,13 +127,13 @@ def _services(infra: Infrastructure) -> list[SeatedService]:
     ]
 
 
-def _etcd_access(infra: Infrastructure, etcd: Etcd) -> EtcdDoor:
+def _etcd_access(infra: Infrastructure, etcd: Etcd) -> EtcdEndpoint:
     """Return how members reach etcd: over the overlay network, by the names in etcd's certificates."""
     name = infra.settings.database.cluster_name
     client = infra.authority.issue(
         f"{name}-etcd-client", common_name=f"{name} members", usages=["client"], opts=infra.on_swarm
     )
-    return EtcdDoor(
+    return EtcdEndpoint(
         endpoints=",".join(f"{peer['name']}:{_ETCD_PORT}" for peer in etcd.peers),
         authority=etcd.authority_certificate,
         certificate=client.certificate,

@@ -24,10 +24,10 @@ from components.galera.member_files import (
     secret_file,
 )
 from components.galera.ordered import cluster_size, member_ports
-from components.galera.places import Place, SeatedService, places_of
+from components.galera.places import MemberService, Place, places_of
 from components.galera.tls import MemberTls
 from components.galera.trial import tried
-from components.galera.turns import waves
+from components.galera.turns import batch_ranges
 from components.host import EngineSettings
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import Health, Seats, SwarmService, SwarmServiceArgs, Volume
@@ -56,7 +56,7 @@ _ONCE_SYNCED = Health(
 
 
 @dataclass(frozen=True, kw_only=True)
-class EtcdDoor:
+class EtcdEndpoint:
     """How members reach etcd. endpoints: comma-separated `address:port` of etcd's members.
 
     ends: the expiry of the client certificate.
@@ -79,8 +79,8 @@ class HomogeneousGaleraArgs:
     """
 
     cluster: ClusterArgs
-    services: Sequence[SeatedService]
-    etcd: EtcdDoor | None = None
+    services: Sequence[MemberService]
+    etcd: EtcdEndpoint | None = None
     environment: Mapping[str, str] = field(default_factory=dict)
     ephemeral: RestartWatch | None = None
 
@@ -145,7 +145,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
         services = self.services = dict[str, SwarmService]()
         bootstrap: ClusterBirth | None = None
         seat: MemberSeat | None = None
-        for batch in waves(len(self._places)):
+        for batch in batch_ranges(len(self._places)):
             before = list(self.synced)
             for place in self._places[batch.start : batch.stop]:
                 if place.of.service not in services:
@@ -171,7 +171,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
         return replace(tls, files={**tls.files, **etcd_files})
 
     def _etcd_files(self, files: MemberFiles) -> list[SwarmFile]:
-        """etcd's client certificate as swarm files, for members without a TLS volume."""
+        """Return etcd's client certificate as swarm files, for members without a TLS volume."""
         etcd, child = self._args.etcd, pulumi.ResourceOptions(parent=self)
         if etcd is None or self._args.cluster.tls is not None:
             return []
@@ -208,13 +208,13 @@ class HomogeneousGalera(pulumi.ComponentResource):
         check = MemberCopiesArgs(service=args.services[0].service, members=self._volumes(), restarts=restarts)
         return MemberCopies(f"{self._name}-copies", check, pulumi.ResourceOptions(parent=self))
 
-    def _service(self, of: SeatedService, before: Sequence[pulumi.Resource]) -> SwarmService:
+    def _service(self, of: MemberService, before: Sequence[pulumi.Resource]) -> SwarmService:
         after = [*before, *(self._args.etcd.ready if self._args.etcd else ())]
         spec, watch = self._spec(of), self._args.ephemeral
         spec = watch.guarding(spec, self._copies.repeat) if watch else spec
         return SwarmService(of.service, spec, pulumi.ResourceOptions(parent=self, depends_on=after))
 
-    def _spec(self, of: SeatedService) -> SwarmServiceArgs:
+    def _spec(self, of: MemberService) -> SwarmServiceArgs:
         args, tls = self._args, self._args.cluster.tls
         data = [Volume(name=of.volume, target="/var/lib/mysql")] if of.volume else []
         return SwarmServiceArgs(
@@ -251,7 +251,9 @@ class HomogeneousGalera(pulumi.ComponentResource):
     def _seat(self, place: Place, before: Sequence[pulumi.Resource]) -> MemberSeat:
         args = self._args
         first = args.services[0]
-        staying = [one.host for one in self._places[: self._places.index(place)] if one.of is first]
+        staying = [
+            earlier.host for earlier in self._places[: self._places.index(place)] if earlier.of is first
+        ]
         return MemberSeat(
             f"{place.member}-seat",
             MemberSeatArgs(
@@ -292,7 +294,8 @@ class HomogeneousGalera(pulumi.ComponentResource):
                 init_scripts=args.cluster.init_scripts,
             ),
             pulumi.ResourceOptions(
-                parent=self, depends_on=[seat, *(one for place in self._places for one in place.host.ready)]
+                parent=self,
+                depends_on=[seat, *(resource for place in self._places for resource in place.host.ready)],
             ),
         )
 
@@ -315,13 +318,15 @@ class HomogeneousGalera(pulumi.ComponentResource):
         )
 
     def _renewals(self) -> list[pulumi.Input[str]]:
-        """Certificate renewals. They restart nothing but let rejected members rejoin, so recheck
-        readiness."""
+        """Return the certificate renewals.
+
+        They restart nothing but let rejected members rejoin, so recheck readiness.
+        """
         tls, etcd = self._args.cluster.tls, self._args.etcd
         return [*tls.triggers, *([etcd.ends] if etcd else [])] if tls else []
 
     def _check_args(self, place: Place) -> SyncedMemberArgs:
-        """The common arguments of a member's readiness checks. These pass if it does not exist yet."""
+        """Return the common arguments of a member's readiness checks. These pass if it does not exist yet."""
         args = self._args
         return SyncedMemberArgs(
             ssh=place.host.ssh,

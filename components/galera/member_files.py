@@ -105,7 +105,7 @@ def member_files(
 
 
 def script_texts(flavor: Name, instead: Sequence[str] = ()) -> dict[str, str]:
-    """The scripts in `services/galera` by name, without comments. See `member_files` for `instead`."""
+    """Return the scripts in `services/galera` by name, without comments. See `member_files` for `instead`."""
     scripts = {
         script.name: script
         for directory in (".", *_FOLDERS, *_FLAVOR_DIRECTORIES[flavor], *instead)
@@ -120,7 +120,7 @@ def _shipped(script: Path) -> str:
 
 
 def container_user(flavor: Name) -> str | None:
-    """The user for the entrypoint, if the image would not start it as root."""
+    """Return the user for the entrypoint, if the image would not start it as root."""
     return "0" if flavor == "percona-xtradb-cluster" else None
 
 
@@ -131,7 +131,7 @@ def secret_file(
     salt: pulumi.Input[str],
     opts: pulumi.ResourceOptions,
 ) -> SwarmFile:
-    """A secret of the members, such as `root_password`, at the path where their scripts read it."""
+    """Return a secret of the members, such as `root_password`, at the path where their scripts read it."""
     return SwarmFile(
         f"{name}-{role.replace('_', '-')}",
         SwarmFileArgs(path=f"/run/secrets/galera_{role}", content=content, mode=0o400, salt=salt),

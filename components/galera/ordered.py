@@ -104,7 +104,7 @@ class Galera(pulumi.ComponentResource):
             service_ids[index] = service.service_id
             self.services[self._member(index)] = service
             if index == 0:
-                bootstrap = self._initial_bootstrap(turns.unless_born(service))
+                bootstrap = self._initial_bootstrap(turns.before_bootstrap(service))
                 self.cluster_uuid = bootstrap.cluster_uuid
             self.synced.append(self._readiness_check(index, engine, service, bootstrap, [absent, ahead]))
         last = self.synced[-1]
@@ -190,7 +190,7 @@ class Galera(pulumi.ComponentResource):
             ),
             # It inspects every server, and they may become ready minutes apart.
             pulumi.ResourceOptions(
-                parent=self, depends_on=[first, *(one for host in args.hosts for one in host.ready)]
+                parent=self, depends_on=[first, *(resource for host in args.hosts for resource in host.ready)]
             ),
         )
 
@@ -226,22 +226,22 @@ class Galera(pulumi.ComponentResource):
         )
 
 
-def cluster_size(proofs: Sequence[SyncedMember]) -> pulumi.Output[int]:
-    """The cluster size that the readiness checks (`proofs`) saw, at most the number of members.
+def cluster_size(checks: Sequence[SyncedMember]) -> pulumi.Output[int]:
+    """Return the cluster size that the readiness checks saw, at most the number of members.
 
     Members are removed only after all checks, so a check may have counted some that are leaving.
     """
-    return pulumi.Output.all(*[check.size for check in proofs]).apply(
-        lambda seen: min(max(map(int, seen)), len(proofs))
+    return pulumi.Output.all(*[check.size for check in checks]).apply(
+        lambda seen: min(max(map(int, seen)), len(checks))
     )
 
 
 def member_ports(port: int, *, publish_health: bool) -> list[Port]:
-    """The ports that a member publishes on its server."""
+    """Return the ports that a member publishes on its server."""
     health = [Port(target=HEALTH_PORT, published=HEALTH_PORT)] if publish_health else []
     return [Port(target=3306, published=port), *health]
 
 
 def volume_name(cluster_name: str) -> str:
-    """Name of the data volume on each server."""
+    """Return the name of the data volume on each server."""
     return f"{cluster_name}-data"

@@ -8,7 +8,7 @@ from providers.galera import seated_name
 
 
 @dataclass(frozen=True, kw_only=True)
-class SeatedService:
+class MemberService:
     """One service of the cluster. hosts: its seats, the first one first. volume: None for ephemeral data."""
 
     service: str
@@ -21,7 +21,7 @@ class SeatedService:
 class Place:
     """A seat and its service (`of`). rank: its position among that service's seats, from 1."""
 
-    of: SeatedService
+    of: MemberService
     host: ServiceHost
     rank: int
 
@@ -30,7 +30,7 @@ class Place:
         return seated_name(self.of.service, self.host.hostname)
 
 
-def places_of(services: Sequence[SeatedService]) -> list[Place]:
+def places_of(services: Sequence[MemberService]) -> list[Place]:
     """Return all seats, in the order in which they are filled."""
     return [
         Place(of=service, host=host, rank=rank)

@@ -10,7 +10,7 @@ from typing import cast
 import pulumi
 
 
-def waves(members: int, cluster: int = 0) -> list[range]:
+def batch_ranges(members: int, cluster: int = 0) -> list[range]:
     """Return the batches of member positions that may start or change together, of sizes 1, 1, 2, 4, …
 
     Each Synced member can be a donor, so batches double. None exceeds what the quorum can lose, because a
@@ -35,7 +35,7 @@ def turns(members: int, last: int | None, gone: Collection[int] = ()) -> list[li
     """
     behind = [] if last is None else [*({last} - {*gone}), *sorted(gone)]
     others = [index for index in range(members) if index not in behind]
-    batches = [others[batch.start : batch.stop] for batch in waves(len(others), members)]
+    batches = [others[batch.start : batch.stop] for batch in batch_ranges(len(others), members)]
     return [*batches, *([index] for index in behind)]
 
 
@@ -49,12 +49,12 @@ class Turns:
     def __init__(self, members: int, last: pulumi.Output[int | None], gone: Collection[int] = ()) -> None:
         self._members, self._last, self._gone = members, last, gone
 
-    def ahead(self, index: int, proofs: Sequence[pulumi.Resource]) -> pulumi.Output[pulumi.Resource]:
+    def ahead(self, index: int, checks: Sequence[pulumi.Resource]) -> pulumi.Output[pulumi.Resource]:
         """Return the readiness checks of the previous batch, which depend on all earlier ones."""
 
         def earlier(known: list[list[int]]) -> list[pulumi.Output[str]]:
             own = next(number for number, batch in enumerate(known) if index in batch)
-            return [proofs[dependency].urn for dependency in known[own - 1]] if own else []
+            return [checks[dependency].urn for dependency in known[own - 1]] if own else []
 
         return self._all(earlier)
 
@@ -72,7 +72,7 @@ class Turns:
 
         return self._all(before)
 
-    def unless_born(self, first: pulumi.Resource) -> pulumi.Output[pulumi.Resource]:
+    def before_bootstrap(self, first: pulumi.Resource) -> pulumi.Output[pulumi.Resource]:
         """Return the first member's service, which the initial bootstrap needs; nothing once the cluster
         exists.
         """

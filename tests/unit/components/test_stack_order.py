@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from components.galera.turns import waves
+from components.galera.turns import batch_ranges
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.fake_world import World
 from tests.unit.components.stacks import (
@@ -51,7 +51,7 @@ def test_a_member_is_touched_only_after_earlier_batches_are_ready(stacks: Stacks
     services = numbered(engine, SERVICE, "galera-#")
     checks = numbered(engine, SYNCED, "galera-#-synced")
     assert len(services) == len(checks) == count
-    for batch in waves(count):
+    for batch in batch_ranges(count):
         earlier = {check.urn for check in checks[: batch.start]}
         for index in batch:
             # A restart of the engine takes the member with it: it waits its turn like a new spec.
