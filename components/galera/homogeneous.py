@@ -341,3 +341,6 @@ class HomogeneousGalera(pulumi.ComponentResource):
             password=self.root_password,
             absent=args.cluster.absent,
         )
+
+
+EtcdDoor = EtcdEndpoint  # The former name.

@@ -16,7 +16,7 @@ CODE_WORDS = WORDS | {r"said|told": "message, output, reported", r"onlooker": "c
 #: Names that may appear anywhere. They are in Pulumi's state, volumes, backups, users' programs, or in the
 #: records of test runs.
 NAMES = re.compile(
-    r"""ClusterBirth\w* | BirthOffer | birth_(offer|provider) | EtcdDoor | ANEW | \b(born|proof|told)=
+    r"""ClusterBirth\w* | BirthOffer | birth_(offer|provider) | ANEW | \b(born|proof|told)=
     | (["']|\\n)(birth|born|proof)(["']|\\+t) | [/-](birth|born|proof)\b | \b(birth|proof)/ | proof\ +of\b
     | birth\.(sh|draft) | lb-door | test_birth\.py | backup_proof""",
     re.VERBOSE,
@@ -25,7 +25,7 @@ NAMES = re.compile(
 #: Further stored or released names, by the start of the paths that define or use them.
 NAMES_IN = {
     "bench/steps.py": r"\bmend\b",
-    "components/galera/": r"\b(waves|proofs|unless_born)\b",
+    "components/galera/": r"\n(waves|EtcdDoor) = ",
     "components/security_group.py": r"\ndoors = ",
     "components/stack.py": r"[Oo]nlooker",
     "components/swarm_service.py": r"\b[Pp]roof\b",
@@ -45,7 +45,6 @@ NAMES_IN = {
     "tests/e2e/services/test_aerospike.py": '"told "',
     "tests/faults/storm/supervised.py": "vote born",
     "tests/unit/components/test_former_names.py": r'[Oo]nlooker|"told"|"doors"',
-    "tests/unit/components/test_stack_order.py": r"\bwaves\b",
     "tests/unit/providers/test_patience.py": '"told"',
     "tests/unit/providers/swarm/test_running_service.py": r"\bProof\b|as_proof",
 }
