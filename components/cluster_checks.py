@@ -68,7 +68,7 @@ class ClusterChecks(pulumi.ComponentResource):
                 files=[SwarmFile(f"{name}-{role}", file, child) for role, file in files.items()],
                 health=NO_HEALTH_CHECK,
                 memory_mb=_MEMORY_MB,
-                proof=ReadinessCheck(managers=args.managers),
+                readiness=ReadinessCheck(managers=args.managers),
             ),
             child,
         )

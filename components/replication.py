@@ -96,7 +96,7 @@ class Replication(pulumi.ComponentResource):
                 volumes=[FIGURES] if args.has_metrics else [],  # Where agents write their metrics.
                 health=NO_HEALTH_CHECK,
                 memory_mb=_MEMORY_MB,
-                proof=ReadinessCheck(managers=args.managers),
+                readiness=ReadinessCheck(managers=args.managers),
             ),
             pulumi.ResourceOptions(parent=self, depends_on=list(host.ready)),
         )

@@ -82,7 +82,7 @@ class SwarmServiceArgs:
     health: how the swarm finds out whether a container is well; None for the image's own check.
     stop_grace: how long a stop may take before the kill, in the provider's form ("1m", never "1m0s"). A
         container that needs all of it makes `destroy` fail, so the process inside must end well before.
-    `proof`: a readiness check to wait for; None if another resource checks the containers.
+    readiness: the check to wait for; None if another resource checks the containers.
     before_repair: runs before a restart that leaves the spec's digest as it is, such as one that reverts a
         change by hand, and raises to refuse it. The resources that guard other restarts cannot see it.
     """
@@ -114,7 +114,8 @@ class SwarmServiceArgs:
     sysctls: Mapping[str, str] = field(default_factory=dict)
     capabilities: Sequence[str] = ()
     stop_grace: str = "1m"
-    proof: ReadinessCheck | None = None
+    readiness: ReadinessCheck | None = None
+    proof: ReadinessCheck | None = None  # The former name of `readiness`.
     before_repair: Callable[[], None] | None = None
 
 
@@ -183,7 +184,7 @@ class SwarmService(pulumi.ComponentResource):
         )
         self.service_id = self._service.id
         self.restarts = self.service_id.apply(lambda _: self._is_changed or None)
-        if args.proof:
+        if readiness := args.readiness or args.proof:
             triggers = [
                 self.service_id,
                 self.spec_digest,
@@ -191,7 +192,7 @@ class SwarmService(pulumi.ComponentResource):
             ]
             RunningService(
                 f"{name}-running",
-                RunningServiceArgs(service=args.service_name, triggers=triggers, **vars(args.proof)),
+                RunningServiceArgs(service=args.service_name, triggers=triggers, **vars(readiness)),
                 pulumi.ResourceOptions(parent=self, depends_on=[self._service]),
             )
         self.register_outputs({"service_id": self.service_id, "spec_digest": self.spec_digest})

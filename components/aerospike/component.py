@@ -153,7 +153,7 @@ class Aerospike(pulumi.ComponentResource):
                 ],
                 health=Health(command=[script, "--health"], interval="10s", start_period="15s"),
                 stop_grace="20s",
-                proof=ReadinessCheck(managers=args.managers, timeout_seconds=args.timeout_seconds),
+                readiness=ReadinessCheck(managers=args.managers, timeout_seconds=args.timeout_seconds),
             ),
             pulumi.ResourceOptions(
                 parent=self, depends_on=[one for host in self._args.hosts for one in host.ready]

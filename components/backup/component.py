@@ -266,7 +266,7 @@ class Backup(pulumi.ComponentResource):
                 remounts=True,
                 health=NO_HEALTH_CHECK,
                 stop_grace="1m",
-                proof=ReadinessCheck(managers=args.managers),
+                readiness=ReadinessCheck(managers=args.managers),
             ),
             pulumi.ResourceOptions(parent=self, depends_on=[tools]),
         )
@@ -358,7 +358,7 @@ class Backup(pulumi.ComponentResource):
             health=NO_HEALTH_CHECK,
             memory_mb=args.memory_mb,
             stop_grace="1m",
-            proof=ReadinessCheck(managers=args.managers),
+            readiness=ReadinessCheck(managers=args.managers),
         )
 
 

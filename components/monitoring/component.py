@@ -156,7 +156,7 @@ class Monitoring(pulumi.ComponentResource):
                 health=NO_HEALTH_CHECK,
                 memory_mb=memory_mb,
                 stop_grace="30s",
-                proof=ReadinessCheck(managers=args.managers),
+                readiness=ReadinessCheck(managers=args.managers),
             ),
             pulumi.ResourceOptions(parent=self, depends_on=list(host.ready)),
         )

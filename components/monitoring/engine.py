@@ -37,6 +37,6 @@ def relay_engines(infra: Infrastructure, image: pulumi.Input[str], parent: pulum
             health=NO_HEALTH_CHECK,
             memory_mb=32,
             stop_grace="30s",
-            proof=ReadinessCheck(managers=infra.managers),
+            readiness=ReadinessCheck(managers=infra.managers),
         )
         SwarmService(args.service_name, args, pulumi.ResourceOptions(parent=parent, depends_on=[*host.ready]))

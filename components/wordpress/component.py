@@ -178,7 +178,7 @@ class WordPressSite(pulumi.ComponentResource):
                 # The image copies WordPress before Apache starts, which is slow on a busy server.
                 health=Health(command=[f"{INSIDE}/health"], start_period="5m"),
                 memory_mb=args.site.memory_mb,
-                proof=ReadinessCheck(managers=args.managers),
+                readiness=ReadinessCheck(managers=args.managers),
             ),
             pulumi.ResourceOptions(parent=self, depends_on=list(after)),
         )
