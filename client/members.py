@@ -55,7 +55,7 @@ class Answer:
 
     @property
     def state(self) -> str:
-        """Galera's state where mariadbd answers, otherwise the entrypoint's phase; or "stalled"."""
+        """Return Galera's state where mariadbd answers, otherwise the entrypoint's phase; or "stalled"."""
         if not self.is_running:
             return "not running"
         if self.timed_out:
@@ -67,13 +67,16 @@ class Answer:
 
     @property
     def worked(self) -> str:
-        """When it last made progress, if ever. Up to 0.4.0 none is reported, so a donor counts as working."""
+        """Return when it last made progress, if ever.
+
+        Up to 0.4.0 none is reported, so a donor counts as working.
+        """
         assumed = str(time.time()) if self.state.startswith("Donor") else ""
         return (self.facts.get("worked") or assumed).lstrip("0")
 
     @property
     def seniors(self) -> list[str]:
-        """The members of its view, oldest first."""
+        """Return the members of its view, oldest first."""
         return by_seniority(self.facts.get("view_now", "").partition(" ")[2])
 
     def report(self, name: Literal["reason", "incident"]) -> Report | None:
@@ -82,19 +85,23 @@ class Answer:
 
     @property
     def serves(self) -> bool:
-        """Whether it accepts queries. A donor does, since mariadb-backup does not block it."""
+        """Return whether it accepts queries. A donor does, since mariadb-backup does not block it."""
         is_primary = self.facts.get("wsrep_cluster_status") == "Primary"
         return is_primary and self.state in ("Synced", "Donor/Desynced")
 
 
 def members_of(outputs: Outputs) -> list[Member]:
-    """The members of the stack, in the order of its endpoints."""
+    """Return the members of the stack, in the order of its endpoints."""
     found = {
         name: Member(name=name, service=service, server=host.name, target=host.target())
         for host in hosts(outputs).values()
         for name, service in host.members.items()
     }
-    return [found[one["member"]] for one in outputs["database"]["endpoints"] if one["member"] in found]
+    return [
+        found[endpoint["member"]]
+        for endpoint in outputs["database"]["endpoints"]
+        if endpoint["member"] in found
+    ]
 
 
 def in_member(session: Session | Host, service: str, script: str, *, seconds: int) -> Completed:
@@ -109,7 +116,7 @@ def in_member(session: Session | Host, service: str, script: str, *, seconds: in
 
 
 def failure_of(done: Completed) -> str:
-    """Why `in_member` failed; empty if it did not."""
+    """Return why `in_member` failed; empty if it did not."""
     if done.exit_status in _TIMED_OUT:  # its output is unfinished, and may hold password hashes
         return done.stderr.strip() or f"it timed out or was killed (exit status {done.exit_status})"
     return "" if done.ok else done.stderr.strip() or done.reason()
@@ -130,7 +137,7 @@ def query(session: Session | Host, service: str, *, with_tables: bool = False) -
 def query_all(members: Sequence[Member]) -> list[Answer]:
     """Query all members in parallel. An unreachable server is an answer with a failure, not an error."""
 
-    def one(member: Member) -> Answer:
+    def ask_member(member: Member) -> Answer:
         try:
             with connect(member.target, deadline_seconds=SSH_SECONDS) as session:
                 return query(session, member.service)
@@ -138,11 +145,11 @@ def query_all(members: Sequence[Member]) -> list[Answer]:
             return Answer(failure=f"its server does not answer: {exc}")
 
     with ThreadPoolExecutor(max_workers=max(1, len(members))) as pool:
-        return list(pool.map(one, members))
+        return list(pool.map(ask_member, members))
 
 
 def parse_answer(text: str) -> Answer:
-    """The output of query_member.sh."""
+    """Return the output of query_member.sh."""
     notes: dict[str, str] = {}
     facts: dict[str, str] = {}
     tables: list[str] = []
@@ -161,12 +168,12 @@ def parse_answer(text: str) -> Answer:
 
 
 def is_writer(name: str, answer: Answer) -> bool:
-    """Whether a member's own answer shows that it takes the writes. Otherwise `writer_of` decides."""
+    """Return whether a member's own answer shows that it takes the writes. Otherwise `writer_of` decides."""
     return answer.serves and ("writer" in answer.facts or answer.seniors[:1] == [name])
 
 
 def writer_of(answers: Mapping[str, Answer]) -> str | None:
-    """The member that takes the writes; None when no member accepts queries.
+    """Return the member that takes the writes; None when no member accepts queries.
 
     Members claim the role only while a load balancer polls them. Without a claim it is the member that would
     claim it: the one that has been in the view for longest.

@@ -44,7 +44,7 @@ class Remedy(Enum):
 
     @property
     def is_repaired_by_up(self) -> bool:
-        """Whether `up` ends the fault without another step."""
+        """Return whether `up` ends the fault without another step."""
         return self in (Remedy.UP, Remedy.RESTART, Remedy.FIREWALL)
 
 
@@ -64,12 +64,12 @@ class Fault:
 
     @property
     def is_warning(self) -> bool:
-        """Whether the stack still counts as healthy."""
+        """Return whether the stack still counts as healthy."""
         return self.severity is Severity.WARNING
 
     @property
     def fix(self) -> str:
-        """The advice, as a sentence."""
+        """Return the advice, as a sentence."""
         return self.remedy.value.format(server=self.server)
 
     def __str__(self) -> str:

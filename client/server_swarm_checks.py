@@ -19,7 +19,7 @@ LOST_PORT_ERROR = re.compile("port is already allocated")
 
 
 def needs_restart(local: LocalSwarm) -> bool:
-    """Whether the manager has stopped, as on a full disk, and cannot start again without a leader."""
+    """Return whether the manager has stopped, as on a full disk, and cannot start again without a leader."""
     return any(text in local.error for text in _REJOIN_ERRORS)
 
 
