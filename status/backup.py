@@ -47,7 +47,7 @@ class AgentNow:
 
 def agents(outputs: Outputs) -> dict[str, str]:
     """Server to the service of its agent; none while there are no backups."""
-    return {one["server"]: one["service"] for one in outputs.get("backup", {}).get("agents", ())}
+    return {agent["server"]: agent["service"] for agent in outputs.get("backup", {}).get("agents", ())}
 
 
 def ask_agent(session: Session, hostname: str, service: str) -> AgentNow:
@@ -73,7 +73,7 @@ def _ask(session: Session, server: str, service: str, outputs: Outputs) -> Agent
 
 
 def read_health(text: str) -> tuple[Health, ...]:
-    """The lines of services/backup/backup_agent/health.py."""
+    """Return the lines of services/backup/backup_agent/health.py."""
     found = []
     for line in filter(None, text.split("\n")):
         what, at, state, trouble = line.split("\t", 3)
@@ -83,10 +83,12 @@ def read_health(text: str) -> tuple[Health, ...]:
 
 
 def summary(rows: Sequence[AgentNow]) -> list[Health]:
-    """The newest report on each subject: agents agree on backups and tests, but only one archives the log."""
-    reports = [one for row in rows for one in row.health]
-    reports.sort(key=lambda one: (one.at or _NEVER, one.state == "failed"))
-    found = {one.what: one for one in reports}
+    """Return the newest report on each subject: agents agree on backups and tests, but only one archives the
+    log.
+    """
+    reports = [report for row in rows for report in row.health]
+    reports.sort(key=lambda report: (report.at or _NEVER, report.state == "failed"))
+    found = {report.what: report for report in reports}
     faults = "; ".join(f"{row.server}: {row.fault}" for row in rows if row.fault)
     return [
         found.get(what, Health(what=what, at=None, state="late", trouble=faults or "no agent reports it"))
@@ -95,29 +97,29 @@ def summary(rows: Sequence[AgentNow]) -> list[Health]:
 
 
 def backup_table(_outputs: Outputs, rows: Sequence[AgentNow]) -> Table:
-    """One line for each subject."""
+    """Return one line for each subject."""
     table = Table("BACKUPS", "STATE", "LAST (UTC)", "AGE", "PROBLEM", wrapped="PROBLEM", optional=["AGE"])
     now = datetime.now(UTC)
-    for one in summary(rows):
+    for report in summary(rows):
         # The server's clock may be ahead of this machine's.
-        age = str(max(now - one.at, timedelta())).partition(".")[0] if one.at else "-"
-        when = f"{one.at:%Y-%m-%d %H:%M:%S}" if one.at else "never" if one.what in _WHAT else "-"
-        state = Text(one.state, style=_STYLES.get(one.state, ""))
+        age = str(max(now - report.at, timedelta())).partition(".")[0] if report.at else "-"
+        when = f"{report.at:%Y-%m-%d %H:%M:%S}" if report.at else "never" if report.what in _WHAT else "-"
+        state = Text(report.state, style=_STYLES.get(report.state, ""))
         table.add_row(
-            _title(one),
+            _title(report),
             state,
             when,
             age,
-            printable(one.trouble) or "-",
+            printable(report.trouble) or "-",
         )
     return table
 
 
 def _brief(_outputs: Outputs, rows: Sequence[AgentNow]) -> str:
     subjects = summary(rows)
-    if failing := [one for one in subjects if one.state in ("late", "failed")]:
-        causes = dict.fromkeys(printable(one.trouble) for one in failing if one.trouble)
-        return "; ".join([", ".join(f"{_title(one)} {one.state}" for one in failing), *causes])
+    if failing := [subject for subject in subjects if subject.state in ("late", "failed")]:
+        causes = dict.fromkeys(printable(report.trouble) for report in failing if report.trouble)
+        return "; ".join([", ".join(f"{_title(report)} {report.state}" for report in failing), *causes])
     return f"the last is from {subjects[0].at:%Y-%m-%d %H:%M:%S} UTC" if subjects[0].at else "none yet"
 
 
@@ -126,9 +128,11 @@ def _title(health: Health) -> str:
 
 
 def _warnings(rows: Sequence[AgentNow]) -> list[str]:
-    troubled = (one for one in summary(rows) if one.trouble and one.state not in ("late", "failed"))
+    troubled = (
+        report for report in summary(rows) if report.trouble and report.state not in ("late", "failed")
+    )
     first = ["the first has not finished"] * (summary(rows)[0].state == "none")
-    return [*first, *(f"{_title(one)}: {printable(one.trouble)}" for one in troubled)]
+    return [*first, *(f"{_title(report)}: {printable(report.trouble)}" for report in troubled)]
 
 
 def _awaits_takeover(rows: Sequence[AgentNow]) -> bool:
@@ -150,12 +154,12 @@ VIEW = View(
     silent=lambda server, _: AgentNow(server=server, fault="unreachable"),
     table=backup_table,
     as_json=lambda rows: {
-        {"proof": "restoreTest"}.get(one.what, one.what): {
-            "state": one.state,
-            "last": one.at and one.at.isoformat(),
-            "problem": one.trouble or None,
+        {"proof": "restoreTest"}.get(report.what, report.what): {
+            "state": report.state,
+            "last": report.at and report.at.isoformat(),
+            "problem": report.trouble or None,
         }
-        for one in summary(rows)
+        for report in summary(rows)
     },
-    fails=lambda rows: any(one.state in ("late", "failed") for one in summary(rows)),
+    fails=lambda rows: any(report.state in ("late", "failed") for report in summary(rows)),
 )

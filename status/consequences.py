@@ -33,12 +33,12 @@ class Failures:
 
 
 def failures_of(report: Report, findings: Sequence[Fault]) -> Failures:
-    """findings: of the servers that answer."""
+    """Return the failures. `findings` are those of the servers that answer."""
     now = report.now
-    servers = {*now.silent, *(one.server for one in findings if one.stops_containers)}
-    lost = sum(one.server in servers for one in now.members)
+    servers = {*now.silent, *(finding.server for finding in findings if finding.stops_containers)}
+    lost = sum(member.server in servers for member in now.members)
     has_lost_quorum = 0 < lost < len(now.members) <= 2 * lost and not now.serving
-    absent = [one for one in now.members if one.state != "Synced" and one.server not in servers]
+    absent = [member for member in now.members if member.state != "Synced" and member.server not in servers]
     stopped = {
         name: printable(text)
         for name, count in now.declared.services.items()
@@ -56,14 +56,14 @@ def failures_of(report: Report, findings: Sequence[Fault]) -> Failures:
 
 
 def lacking(now: StackNow) -> list[str]:
-    """The declared services that run fewer containers than the swarm wants."""
-    listed = {one.get("Name"): one.get("Replicas", "") for one in now.services}
+    """Return the declared services that run fewer containers than the swarm wants."""
+    listed = {service.get("Name"): service.get("Replicas", "") for service in now.services}
     counts = {name: listed[name].split()[0].split("/") for name in now.declared.services if name in listed}
     return [name for name, (running, wanted) in counts.items() if int(running) < int(wanted)]
 
 
 def _fails_elsewhere(service: str, now: StackNow, failed: Collection[str]) -> bool:
-    """Whether a working server has tried to run the service's container, and could not."""
+    """Return whether a working server has tried to run the service's container, and could not."""
     if not now.diagnosis:
         return False
     working = {now.diagnosis.node_id(name) for name in now.diagnosis.surveys if name not in failed}
@@ -71,18 +71,20 @@ def _fails_elsewhere(service: str, now: StackNow, failed: Collection[str]) -> bo
 
 
 def without(report: Report, failures: Failures) -> Report:
-    """What remains to be explained once the failures are known."""
+    """Return what remains to be explained once the failures are known."""
     now, outputs = report.now, report.outputs
     is_out = bool(now.members) and not now.serving
     managers = set(outputs.get("swarm", {}).get("managers", ()))
     lacks_leader = now.lacks_leader and not 0 < len(managers) <= 2 * len(managers & {*failures.servers})
-    gone = {*failures.servers, *(one.member for one in failures.members)}
+    gone = {*failures.servers, *(member.member for member in failures.members)}
     gone |= {server for server, name in balancers.VIEW.places(outputs).items() if name in failures.services}
 
     def remaining(view: View, rows: Sequence[Any]) -> tuple[Any, ...]:
         if failures.has_lost_quorum or (is_out and view.needs_database):
             return ()
-        stopped = {at for at, one in view.places(outputs).items() if view.service(one) in failures.services}
+        stopped = {
+            at for at, place in view.places(outputs).items() if view.service(place) in failures.services
+        }
         kept = tuple(row for row in rows if row.server not in {*failures.servers, *stopped})
         return () if len(kept) < len(rows) and view.awaits_takeover(kept) else kept
 
@@ -110,18 +112,22 @@ def _without_reason(member: MemberNow) -> MemberNow:
 
 
 def consequences(report: Report, rest: Report, failures: Failures) -> Iterator[str]:
-    """What `without` has removed, in clauses."""
+    """Yield what `without` has removed, in clauses."""
     now = report.now
     if failures.has_lost_quorum:
         yield "the cluster has no quorum (docs/runbooks/cluster.md#quorum-is-lost)"
-    if lost := [one for one in now.members if one.server in failures.servers and one.state != "Synced"]:
-        state = lost[0].state if len({one.state for one in lost}) == 1 else "not Synced"
-        yield f"{', '.join(one.member for one in lost)} {'is' if len(lost) == 1 else 'are'} {state}"
+    if lost := [
+        member for member in now.members if member.server in failures.servers and member.state != "Synced"
+    ]:
+        state = lost[0].state if len({member.state for member in lost}) == 1 else "not Synced"
+        yield f"{', '.join(member.member for member in lost)} {'is' if len(lost) == 1 else 'are'} {state}"
     if now.lacks_leader and not rest.now.lacks_leader:
         yield "the swarm has no leader"
     if count := len(failures.displaced):
         yield f"{count} {'service lacks' if count == 1 else 'services lack'} containers"
-    if count := len({one.address for one in now.probes if one.problem and one not in rest.now.probes}):
+    if count := len(
+        {probe.address for probe in now.probes if probe.problem and probe not in rest.now.probes}
+    ):
         yield f"{count} address {'check fails' if count == 1 else 'checks fail'}"
     if checks.problem(now.checked) != checks.problem(rest.now.checked):
         yield checks.problem(now.checked)

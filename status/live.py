@@ -94,25 +94,29 @@ class StackNow:
 
     @property
     def serving(self) -> list[MemberNow]:
-        """The members that accept queries."""
+        """Return the members that accept queries."""
         return [m for m in self.members if m.status == "Primary" and m.state in ("Synced", "Donor/Desynced")]
 
     @property
     def findings(self) -> dict[str, Findings]:
-        """What each member, and `cluster-checks`, reports about differences and lost votes."""
-        found = {one.member: one.findings for one in self.members}
+        """Return what each member, and `cluster-checks`, reports about differences and lost votes."""
+        found = {member.member: member.findings for member in self.members}
         return {**found, "": checks.findings(self.checked)} if self.checked else found
 
     @property
     def is_read_only(self) -> bool:
-        """Whether the cluster replicates from another server, or has handed over to its standby."""
-        return any(one.is_read_only for one in self.members if one.state == "Synced")
+        """Return whether the cluster replicates from another server, or has handed over to its standby."""
+        return any(member.is_read_only for member in self.members if member.state == "Synced")
 
     @property
     def schema_change(self) -> SchemaChange | None:
-        """The DDL statement that blocks writes, as the member sees it that has run it for longest."""
-        running = [one.schema_change for one in self.members if one.schema_change and one.state != "stalled"]
-        return max(running, key=lambda one: one.seconds, default=None)
+        """Return the DDL statement that blocks writes, as the member sees it that has run it for longest."""
+        running = [
+            member.schema_change
+            for member in self.members
+            if member.schema_change and member.state != "stalled"
+        ]
+        return max(running, key=lambda work: work.seconds, default=None)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -137,12 +141,12 @@ def ask_stack(outputs: Outputs, declared: Declared | None = None) -> StackNow:
     Addresses and accounts are checked only with `declared`.
     """
     now = _ask_servers(outputs, declared)
-    names = {agent_name(one["member"]) for one in outputs.get("database", {}).get("endpoints", ())}
-    if "replication" not in outputs and any(one.get("Name") in names for one in now.services):
+    names = {agent_name(endpoint["member"]) for endpoint in outputs.get("database", {}).get("endpoints", ())}
+    if "replication" not in outputs and any(service.get("Name") in names for service in now.services):
         # An `up` that refused the source has left its agents running, and has exported no output of them.
         agents = [
-            BackupAgent(member=one.name, server=one.server, service=agent_name(one.name))
-            for one in members_of(outputs)
+            BackupAgent(member=member.name, server=member.server, service=agent_name(member.name))
+            for member in members_of(outputs)
         ]
         return _ask_servers({**outputs, "replication": {"agents": agents}}, declared)
     return now
@@ -161,7 +165,7 @@ def _ask_servers(outputs: Outputs, declared: Declared | None) -> StackNow:
         lacks_leader=lacks_leader,
         silent={a.hostname: a.problem for a in answers if a.problem},
         declared=declared or Declared(),
-        probes=tuple(one for a in answers for one in a.probes),
+        probes=tuple(probe for a in answers for probe in a.probes),
         checked=checks.newest([a.checked for a in answers]) if "checks" in outputs else None,
         answering=frozenset(a.hostname for a in answers if a.is_reachable),
         nodes=next((a.nodes for a in listing if a.nodes), ()),
@@ -169,7 +173,7 @@ def _ask_servers(outputs: Outputs, declared: Declared | None) -> StackNow:
         members=tuple(member for a in answers for member in a.members),
         problems=(*(a.problem for a in answers if a.problem), *[NO_LEADER] * lacks_leader),
         shown=tuple(tuple(a.rows[view] for a in answers if view in a.rows) for view in VIEWS),
-        certificates=tuple(one for a in answers for one in a.certificates),
+        certificates=tuple(certificate for a in answers for certificate in a.certificates),
         clocks=diagnosis.clocks,
         has_short_node_certificates=any(
             are_short_lived(seen.swarm_spec) for seen in diagnosis.surveys.values()
@@ -187,7 +191,9 @@ def _ask(host: Host, outputs: Outputs, declared: Declared | None) -> _Answer:
         members=tuple(MemberNow(member=member, server=hostname) for member in members),
         rows={view: view.silent(hostname, place) for view, place in places.items()},
         certificates=tuple(ShownNow(service=service, server=hostname) for service, _, _ in endpoints),
-        probes=tuple(one for one in planned_probes(outputs) if one.source == hostname) if declared else (),
+        probes=tuple(probe for probe in planned_probes(outputs) if probe.source == hostname)
+        if declared
+        else (),
     )
     try:
         with connect(host.target(), deadline_seconds=PATIENCE_SECONDS) as session:
@@ -218,7 +224,7 @@ def _ask(host: Host, outputs: Outputs, declared: Declared | None) -> _Answer:
 
 
 def _listed(session: Session, kind: str) -> tuple[dict[str, Any], ...] | None:
-    """Rows of a docker list: empty on a worker, and None on a manager that knows no leader."""
+    """Return the rows of a docker list: empty on a worker, and None on a manager that knows no leader."""
     command = f"timeout {PATIENCE_SECONDS:.0f} docker {kind} ls --format '{{{{json .}}}}'"
     done = session.run(command, timeout_seconds=2 * PATIENCE_SECONDS)
     if done.exit_status == _TIMED_OUT or "does not have a leader" in done.stderr:
@@ -231,7 +237,7 @@ def _listed(session: Session, kind: str) -> tuple[dict[str, Any], ...] | None:
 def _ask_member(
     session: Session, seen: Survey, hostname: str, member: str, service: str, declared: Declared | None = None
 ) -> MemberNow:
-    """The member's state and, unless it is Synced, the end of its log."""
+    """Return the member's state and, unless it is Synced, the end of its log."""
     answer = query(session, service, with_tables=True)
     facts = answer.facts
     explains = answer.is_running and answer.state != "Synced"

@@ -23,7 +23,7 @@ _Row = tuple[str, Text, str]
 
 
 def overview(report: Report, found: Assessment) -> list[Block]:
-    """The blocks above the verdict."""
+    """Return the blocks above the verdict."""
     services = _services(list(_service_rows(report, found.rest)))
     return [_members(report), services, _warnings(report.stack, found.warnings)]
 
@@ -31,9 +31,9 @@ def overview(report: Report, found: Assessment) -> list[Block]:
 def _members(report: Report) -> Block:
     database, members = report.outputs.get("database", {}), report.now.members
     whole, absent = member_table(database, members), member_table(database, [])
-    absent.rows = [row for row, one in zip(whole.rows, members, strict=True) if one.state != "Synced"]
+    absent.rows = [row for row, member in zip(whole.rows, members, strict=True) if member.state != "Synced"]
     whole.whole = absent.whole = ""
-    names = [f"{one.member} {one.state}" for one in members]
+    names = [f"{member.member} {member.state}" for member in members]
     return Block([[whole, ""], [", ".join(names)], [absent] if absent.rows else [], []], [_MEMBERS, 0, 0])
 
 
@@ -55,13 +55,15 @@ def _services(rows: Sequence[_Row]) -> Block:
 
 
 def _warnings(stack: str, warnings: Sequence[str]) -> Block:
-    """As many as there is room for, and the way to see everything."""
+    """Return as many warnings as there is room for, and the way to see everything."""
     forms: list[list[Part]] = []
     for count in range(len(warnings), -1, -1):
         hidden = len(warnings) - count
         more = f" and {hidden} {'more ' * bool(count)}warning{'s' * (hidden > 1)}" * bool(hidden)
         pointer = Text(f"Every row{more}: galera-swarm {EVERYTHING} --stack {stack}", "dim")
-        forms.append([*(Text(f"Warning: {one.lstrip()}", "yellow") for one in warnings[:count]), pointer, ""])
+        forms.append(
+            [*(Text(f"Warning: {warning.lstrip()}", "yellow") for warning in warnings[:count]), pointer, ""]
+        )
     return Block([*forms, []], [*[_WARNINGS] * len(warnings), _MEMBERS])
 
 
@@ -84,7 +86,9 @@ def _service_rows(report: Report, rest: Report) -> Iterator[_Row]:
     if short := lacking(now):
         yield "containers", _DEGRADED, f"{len(short)} of {len(now.services)} services lack some"
     elif now.services and not now.silent:  # the swarm still counts the containers of a dead server
-        counts = [str(one.get("Replicas", "")).partition(" ")[0].partition("/") for one in now.services]
+        counts = [
+            str(service.get("Replicas", "")).partition(" ")[0].partition("/") for service in now.services
+        ]
         running = sum(int(count or 0) >= int(wanted or 0) for count, _, wanted in counts)
         yield (
             "containers",
@@ -99,19 +103,19 @@ def _service_rows(report: Report, rest: Report) -> Iterator[_Row]:
 
 def _certificates(report: Report) -> Iterator[_Row]:
     if issued := certificates(report.outputs, report.now.certificates):
-        states = {one.state(datetime.now(UTC)) for one in issued}
+        states = {certificate.state(datetime.now(UTC)) for certificate in issued}
         state = _FAILING if "expired" in states else _OK if states == {"good"} else _WARNING
         ends = [
             f"the first expires on {end:%Y-%m-%d}" for end in sorted(filter(None, (c.until for c in issued)))
         ]
-        unseen = [f"{one.service} not seen" for one in issued if not one.until]
+        unseen = [f"{certificate.service} not seen" for certificate in issued if not certificate.until]
         yield "certificates", state, "; ".join([*ends[:1], *unseen])
 
 
 def _comparison(report: Report) -> Iterator[_Row]:
     found, checked = report.now.findings.values(), report.now.checked
-    latest = max((one.compared_at or 0 for one in found if len(one.compared) > 1), default=0)
-    if any(one.differences for one in found):
+    latest = max((findings.compared_at or 0 for findings in found if len(findings.compared) > 1), default=0)
+    if any(findings.differences for findings in found):
         yield "consistency", _FAILING, "the members differ"
     elif checked and checked.rows.whole:
         yield (

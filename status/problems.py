@@ -57,14 +57,16 @@ class Assessment:
 
 
 def assess(report: Report) -> Assessment:
-    """Every problem of the report, each cause once."""
+    """Return every problem of the report, each cause once."""
     now = report.now
-    findings = [one for one in now.diagnosis.findings() if not one.is_warning] if now.diagnosis else []
+    findings = (
+        [finding for finding in now.diagnosis.findings() if not finding.is_warning] if now.diagnosis else []
+    )
     failures = failures_of(report, findings)
     rest = without(report, failures)
     causes = [
         *_silent_servers(report),
-        *(_of_server(one) for one in findings if one.stops_containers),
+        *(_of_server(finding) for finding in findings if finding.stops_containers),
         *_absent_members(failures),
         *_stopped_services(failures),
     ]
@@ -78,29 +80,29 @@ def assess(report: Report) -> Assessment:
     texts = list(paragraphs(rest, others))
     problems = [
         *causes,
-        *_others(rest, [one for one in texts if one.style == "red"]),
-        *(_of_server(one) for one in findings if not one.stops_containers),
+        *_others(rest, [text for text in texts if text.style == "red"]),
+        *(_of_server(finding) for finding in findings if not finding.stops_containers),
     ]
     shown = [(view, rows) for view, rows in zip(VIEWS, rest.now.shown, strict=False) if rows]
     warnings = [f"{view.title}: {text}" for view, rows in shown for text in view.warnings(rows)]
-    warnings += [*(one.strip("\n") for one in texts if one.style == "yellow"), *now.upkeep]
+    warnings += [*(text.strip("\n") for text in texts if text.style == "yellow"), *now.upkeep]
     # The verdict agrees with the exit status.
     if not report.problems:
-        problems, warnings = [], [*(one.cause for one in problems), *warnings]
+        problems, warnings = [], [*(problem.cause for problem in problems), *warnings]
     elif not problems:
         problems = [Problem(f"These checks fail: {', '.join(report.problems)}.")]
-    named = {*failures.servers, *(one.server for one in findings)}
+    named = {*failures.servers, *(finding.server for finding in findings)}
     return Assessment(problems, list(dict.fromkeys(warnings)), rest, named)
 
 
 def _silent_servers(report: Report) -> Iterator[Problem]:
-    """One problem for all, since they often share a cause, such as a network."""
+    """Yield one problem for all, since they often share a cause, such as a network."""
     now = report.now
     if not (names := list(now.silent)):
         return
     ids = {host.get("nodeId") for host in report.outputs["access"]["hosts"] if host["hostname"] in names}
     ready = [node for node in now.nodes if node.get("ID") in ids and node.get("Status") == "Ready"]
-    if len(ready) == len(names) and any(one.size == str(len(now.members)) for one in now.serving):
+    if len(ready) == len(names) and any(member.size == str(len(now.members)) for member in now.serving):
         advice = "The swarm and the cluster are complete, so only SSH may be at fault."
     else:
         advice = f"Check power and network, then see {_LOST}"
@@ -115,29 +117,33 @@ def _of_server(fault: Fault) -> Problem:
 
 
 def _absent_members(failures: Failures) -> Iterator[Problem]:
-    for state in dict.fromkeys(one.state for one in failures.members):
-        same = [one for one in failures.members if one.state == state]
-        names = [one.member for one in same]
-        reasons = [f"{one.member}: {one.reason.text} ({one.reason.code})" for one in same if one.reason]
+    for state in dict.fromkeys(member.state for member in failures.members):
+        same = [member for member in failures.members if member.state == state]
+        names = [member.member for member in same]
+        reasons = [
+            f"{member.member}: {member.reason.text} ({member.reason.code})"
+            for member in same
+            if member.reason
+        ]
         reasons += [failures.services[name] for name in names if name in failures.services]
-        logs = [(one.member, one.evidence[-3:]) for one in same if one.evidence]
+        logs = [(member.member, member.evidence[-3:]) for member in same if member.evidence]
         yield Problem(
             f"{', '.join(names)} {'is' if len(names) == 1 else 'are'} not Synced: {state}.",
             [*reasons, f"See {_MEMBER_DOWN}"],
             _command(reasons, f"logs {names[0]}"),
-            [line for name, log in logs for line in (f"{name} last logged:", *(f"  {one}" for one in log))],
+            [line for name, log in logs for line in (f"{name} last logged:", *(f"  {line}" for line in log))],
         )
 
 
 def _stopped_services(failures: Failures) -> Iterator[Problem]:
     for name, text in failures.services.items():
-        if all(name != one.member for one in failures.members):
+        if all(name != member.member for member in failures.members):
             cause, stop, advice = text.partition(". ")
             yield Problem(cause + stop.strip(), [advice], _command([advice], f"logs {name}"))
 
 
 def _others(rest: Report, texts: Sequence[Text]) -> Iterator[Problem]:
-    """What no failed server, member or service explains. All share the command for the gravest."""
+    """Yield what no failed server, member or service explains. All share the command for the gravest."""
     command = next((_COMMANDS[name] for name in rest.problems if name in _COMMANDS), EVERYTHING)
     if wrong := list(faults(rest.outputs.get("database", {}), rest.now.members)):
         yield Problem(f"The members do not form the stack's one cluster: {', '.join(wrong)}.")
@@ -146,7 +152,7 @@ def _others(rest: Report, texts: Sequence[Text]) -> Iterator[Problem]:
     for text in (*texts, *failing):
         cause, *details = text.strip("\n").split("\n")
         yield Problem(cause, [line.removeprefix("  ") for line in details], _command([text], command))
-    if checks.lapse(rest.now.checked) and all(one.state == "Synced" for one in rest.now.members):
+    if checks.lapse(rest.now.checked) and all(member.state == "Synced" for member in rest.now.members):
         yield Problem("The members are not being compared.", [f"See {_NOT_CHECKED}"])
 
 

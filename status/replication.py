@@ -19,7 +19,7 @@ _MEANINGS = {
 
 
 def replication_table(_outputs: Outputs, rows: Sequence[AgentReport]) -> Table:
-    """One line, with problems and warnings in its last column."""
+    """Return one line, with problems and warnings in its last column."""
     report = holders_report(rows)
     table = Table("REPLICATION", "SOURCE", "ON", "LAG", "DETAILS", wrapped="DETAILS", optional=["ON"])
     style = "red" if report.state in _FAILING else "green"
@@ -67,7 +67,7 @@ VIEW = View(
     awaits_takeover=lambda rows: all(row.state == "idle" for row in rows),
     warnings=_warnings,
     places=lambda outputs: {
-        one["server"]: one["service"] for one in outputs.get("replication", {}).get("agents", ())
+        agent["server"]: agent["service"] for agent in outputs.get("replication", {}).get("agents", ())
     },
     ask=lambda session, server, service, _: ask_agent(session, server, service),
     silent=lambda server, _: AgentReport(server=server, state="absent", problems=["unreachable"]),
