@@ -30,12 +30,12 @@ def _drill(options: Namespace) -> int:
     environments = member_environments(stack.resources())
     # The plan itself keeps a copy of the members' data.
     records = [one for one in volatile_data(stack, outputs) if one.kind == "aerospike"]
-    only_copy = max(judge_restart(records, [one["hostname"]]).lost for one in outputs["servers"])
+    only_copy = max(judge_restart(records, [server["hostname"]]).lost for server in outputs["servers"])
     steps = plan(
         outputs, environments, safe=options.safe, logs_commits=access.logs_commits(), only_copy=only_copy
     )
-    if all(one.skipped for one in steps):
-        message = "no step suits this stack: " + "; ".join(f"{one.name}: {one.skipped}" for one in steps)
+    if all(step.skipped for step in steps):
+        message = "no step suits this stack: " + "; ".join(f"{step.name}: {step.skipped}" for step in steps)
         raise ToolError(message)
     print(warning(stack.name, steps), file=sys.stderr)
     if not agrees(options, stack.name, "start the drill"):
