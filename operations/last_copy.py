@@ -15,17 +15,22 @@ from settings.stored import namespaces_in
 def volatile_data(stack: DeployedStack, outputs: Outputs) -> list[Volatile]:
     """What `judge_restart` has to protect in a deployed stack. Raises ToolError."""
     found = [*_memory_namespaces(stack, outputs)]
-    if any(one.get("GALERA_STORAGE") == "ephemeral" for one in member_environments(stack.resources())):
+    if any(
+        environment.get("GALERA_STORAGE") == "ephemeral"
+        for environment in member_environments(stack.resources())
+    ):
         found.insert(0, ephemeral_database(name for name, host in hosts(outputs).items() if host.members))
     return found
 
 
 def _memory_namespaces(stack: DeployedStack, outputs: Outputs) -> Iterator[Volatile]:
     """Each node's file counts, since they differ after an interrupted change."""
-    servers = {f"{one['node']}-conf": one["server"] for one in outputs.get("aerospike", {}).get("nodes", ())}
-    for one in stack.resources(show_secrets=True) if servers else ():
-        if one["type"].endswith(":Secret") and one["urn"].rpartition("::")[2] in servers:
-            data = one["inputs"]["data"]
+    servers = {
+        f"{node['node']}-conf": node["server"] for node in outputs.get("aerospike", {}).get("nodes", ())
+    }
+    for resource in stack.resources(show_secrets=True) if servers else ():
+        if resource["type"].endswith(":Secret") and resource["urn"].rpartition("::")[2] in servers:
+            data = resource["inputs"]["data"]
             conf = base64.b64decode(data if isinstance(data, str) else json.loads(data["plaintext"]))
             for name, facts in namespaces_in(conf.decode()).items():
                 if facts["storage"] == "memory":

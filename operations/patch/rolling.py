@@ -127,7 +127,7 @@ class Patching:
             raise OperationError(message)
 
     def _patch(self, server: Server) -> bool:
-        """Whether it was rebooted."""
+        """Return whether it was rebooted."""
         name = server.name
         try:
             with step(f"{name}: draining"):

@@ -66,13 +66,13 @@ def _examine(stack: DeployedStack, seconds: int) -> Plan:
     with ThreadPoolExecutor(max_workers=len(servers) or 1) as pool:
         found = list(pool.map(lambda host: _on_server(host, declared, root, seconds), servers))
     plan = Plan(unchecked=[f"the declared services and users: {declared.failure}"] * bool(declared.failure))
-    for one in found:
-        plan.add(one.plan)
-    diagnosis = Diagnosis(outputs, {one.host.name: one.survey for one in found if one.survey})
+    for result in found:
+        plan.add(result.plan)
+    diagnosis = Diagnosis(outputs, {result.host.name: result.survey for result in found if result.survey})
     first = next(iter(hosts(outputs)))  # Pulumi's Docker provider talks to this server only
     restarts = Restarts(stack, outputs, diagnosis.swarm.services)
     plan.add(_plan_services(declared, diagnosis, first, restarts))
-    leaking = [one.host.name for one in found if one.has_leaked_port]
+    leaking = [result.host.name for result in found if result.has_leaked_port]
     plan.add(_plan_servers(stack, diagnosis, leaking, restarts))
     if diagnosis.leads_another_swarm(first):
         plan.refusal = (
@@ -91,7 +91,7 @@ def _plan_services(declared: Declared, diagnosis: Diagnosis, first: str, restart
     )
     if local and local.is_manager:
         return plan
-    postponed = (f"{one.fault}; run up again once {first} is a manager" for one in plan.repairs)
+    postponed = (f"{repair.fault}; run up again once {first} is a manager" for repair in plan.repairs)
     return Plan(faults=[*plan.faults, *postponed])
 
 
@@ -122,9 +122,9 @@ def _plan_servers(stack: DeployedStack, diagnosis: Diagnosis, leaking: list[str]
 
 
 def _root_password(stack: DeployedStack) -> str:
-    for one in stack.resources(show_secrets=True):
-        if one["type"] == "pulumi-python:dynamic/galera:RootAccount":
-            return str(json.loads(one["outputs"]["root_password"]["plaintext"]))
+    for resource in stack.resources(show_secrets=True):
+        if resource["type"] == "pulumi-python:dynamic/galera:RootAccount":
+            return str(json.loads(resource["outputs"]["root_password"]["plaintext"]))
     return stack.outputs(show_secrets=True)["databaseRootPassword"]
 
 
@@ -149,11 +149,11 @@ def _on_server(host: Host, declared: Declared, root: Callable[[], str], seconds:
 
 
 def plan_declared(declared: Declared, has: Inventory) -> Plan:
-    """The declared users and databases that one member lacks. An empty database would hide a loss."""
+    """Return the declared users and databases that one member lacks. An empty database would hide a loss."""
     plan = Plan()
     if has.failure:
         return plan
-    own = {one.name for one in has.own if one.grants}
+    own = {account.name for account in has.own if account.grants}
     for name, grants in declared.users.items():
         if name in declared.urns and name not in own and (wrong := has.lacks(name, grants)):
             kept = "that is granted, and its password and other privileges stay"

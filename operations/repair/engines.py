@@ -38,11 +38,11 @@ docker ps --format '{{.Ports}}'
 
 
 def has_leaked_port(server: Session) -> bool:
-    """Whether Docker keeps refusing a task a port that no container has."""
+    """Return whether Docker keeps refusing a task a port that no container has."""
     done = server.run("timeout 10 sh", stdin=_PORTS, timeout_seconds=30)
     refused = Counter(map(int, re.findall(r":(\d+) failed: port is already allocated", done.stdout)))
     used = [range(int(a), int(b or a) + 1) for a, b in re.findall(r":(\d+)(?:-(\d+))?->", done.stdout)]
-    return done.ok and any(n > 1 and all(port not in one for one in used) for port, n in refused.items())
+    return done.ok and any(n > 1 and all(port not in line for line in used) for port, n in refused.items())
 
 
 def plan_restarts(stuck: Sequence[tuple[Host, str]], restarts: Restarts) -> Plan:
@@ -59,7 +59,7 @@ def plan_restarts(stuck: Sequence[tuple[Host, str]], restarts: Restarts) -> Plan
 def _restartable(
     stuck: Iterable[tuple[Host, str]], restarts: Restarts, *, in_turn: bool
 ) -> tuple[list[Host], Plan]:
-    """The servers whose Docker can restart, and a plan that names the obstacles on the others."""
+    """Return the servers whose Docker can restart, and a plan that names the obstacles on the others."""
     able, plan = [], Plan()
     for host, fault in stuck:
         if obstacle := restarts.docker_obstacle(host, in_turn=in_turn):
@@ -107,7 +107,7 @@ def _await(servers: Collection[Host], is_back: Callable[[Host], bool]) -> Genera
 
 
 def plan_revival(servers: Iterable[Host], restarts: Restarts) -> Plan:
-    """For a swarm without a leader: restart only as many as it needs. Raises SshError."""
+    """Plan only as many restarts as a swarm without a leader needs. Raises SshError."""
     views = [(host, _view_of(host)) for host in servers]
     stopped = [host for host, view in views if needs_restart(view)]
     if any(view.is_manager for _, view in views):

@@ -51,7 +51,7 @@ class Rejoin:
     erase_disk: bool = False
 
     def consequences(self) -> Iterator[str]:
-        """What the operator has to agree to."""
+        """Yield what the operator has to agree to."""
         yield f"Docker and its containers stop on {self.host.name}, and its swarm state is deleted."
         if self.reset_docker:
             yield "All Docker images and networks there are deleted, also those that are not the stack's."
@@ -88,18 +88,18 @@ class Rejoin:
             surveys = dict(zip(servers, pool.map(_survey, servers.values()), strict=True))
         own = surveys.pop(self.host.name)
         others = Diagnosis(self.outputs, surveys)
-        obstacles = [f"{one.server}: {one.problem}" for one in others.faults()]
+        obstacles = [f"{fault.server}: {fault.problem}" for fault in others.faults()]
         obstacles += self.health() if others.manager else ["the other servers have no swarm leader"]
         obstacles = obstacles or [*self._only_here(own, others.swarm)]
         return NotYet("; ".join(obstacles)) if obstacles else own
 
     def _only_here(self, own: Survey, swarm: Survey) -> Iterator[str]:
-        """What the server has, or may have, that the others lack."""
+        """Yield what the server has, or may have, that the others lack."""
         if not own.root:
             yield "it is not prepared for this stack, or a filesystem of its system is not mounted"
         if own.services and own.local and swarm.local and own.local.swarm_id != swarm.local.swarm_id:
             yield f"it manages another swarm, which has the services {', '.join(own.services)}"
-        size = sum(len(one.members) for one in hosts(self.outputs).values())
+        size = sum(len(host.members) for host in hosts(self.outputs).values())
         for member, service in self.host.members.items() if own.local else ():
             answer = query(self.host, service)
             if answer.serves and int(answer.facts["wsrep_cluster_size"]) < size:
@@ -128,7 +128,7 @@ class Rejoin:
             message = f"the state records no preparation of {self.host.name}; nothing was changed"
             raise ToolError(message, f"galera-swarm up --stack {self.stack.name}")
         for purpose, doing in _REPEATED.items():
-            for inputs in (one["inputs"] for one in own):
+            for inputs in (resource["inputs"] for resource in own):
                 if re.match(f": galera-swarm {purpose};", command := _plain(inputs.get("create", ""))):
                     yield doing, command, _plain(inputs["stdin"])
 
