@@ -27,7 +27,7 @@ RESTART_VARIABLE, RESTART_ANYWAY = "GALERA_SWARM_RESTART", "anyway"
 
 
 def is_forced() -> bool:
-    """Whether the operator has overridden these checks."""
+    """Return whether the operator has overridden these checks."""
     return os.environ.get(RESTART_VARIABLE) == RESTART_ANYWAY
 
 
@@ -42,7 +42,8 @@ class Voters:
     missing: Sequence[str] = ()
 
     def away(self, member: str) -> list[str]:
-        """The voters that are down, if restarting `member` as well would cost the quorum; otherwise empty.
+        """Return the voters that are down, if restarting `member` as well would cost the quorum; otherwise
+        empty.
 
         An unhealthy member has no vote to lose. A small cluster whose voters are all healthy gains nothing by
         waiting.
@@ -62,12 +63,14 @@ class RestartCheckProvider(StatelessProvider):
 
     @abstractmethod
     def voters(self, props: Mapping[str, Any]) -> Voters | None:
-        """The voters according to the member; None if it does not answer or has no quorum."""
+        """Return the voters according to the member; None if it does not answer or has no quorum."""
 
     @abstractmethod
     def unfit(self, props: Mapping[str, Any]) -> str:
-        """Why the other members would reject the member's new configuration; empty if they would accept
-        it."""
+        """Return why the other members would reject the member's new configuration.
+
+        The result is empty if they would accept it.
+        """
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         """A new member cannot cost the quorum. Raises ERROR if the other members would reject it."""
@@ -96,7 +99,9 @@ class RestartCheckProvider(StatelessProvider):
             raise self.ERROR(problem)
 
     def _away(self, props: Mapping[str, Any]) -> str:
-        """The voters that stay down for BLIP_SECONDS, if the restart would cost the quorum; else empty."""
+        """Return the voters that stay down for BLIP_SECONDS, if the restart would cost the quorum; else
+        empty.
+        """
         member = str(props["member"])
 
         def poll() -> str | NotYet:
@@ -118,7 +123,7 @@ class CopiesCheckProvider(RepeatedProvider):
 
     @abstractmethod
     def danger(self, props: Mapping[str, Any]) -> str:
-        """Why the service may hold the last copy of some data; empty if it does not."""
+        """Return why the service may hold the last copy of some data; empty if it does not."""
 
     def apply(self, props: dict[str, Any]) -> None:
         """Raises ERROR if the danger lasts for BLIP_SECONDS without progress."""

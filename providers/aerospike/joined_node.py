@@ -62,8 +62,8 @@ class JoinedNodeProvider(RepeatedProvider):
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         """The nodes after this one have not changed yet, so they still answer on the former port."""
         nodes = _news["nodes"]
-        end = [one["node"] for one in nodes].index(_news["node"]) + 1
-        nodes = [*nodes[:end], *({**one, "port": _olds["port"]} for one in nodes[end:])]
+        end = [node["node"] for node in nodes].index(_news["node"]) + 1
+        nodes = [*nodes[:end], *({**node, "port": _olds["port"]} for node in nodes[end:])]
         return UpdateResult(outs={**self.taken_over(_olds, _news), **_await({**_news, "nodes": nodes})})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
@@ -135,7 +135,10 @@ class _Wait:
         return NotYet(reason or f"its server does not answer: {self._nodes.silent.get(self._node)}")
 
     def _deployed(self, manager: Session) -> list[str]:
-        """The nodes that already have a service. The caller skips those whose server is unreachable."""
+        """Return the nodes that already have a service.
+
+        The caller skips those whose server is unreachable.
+        """
         label = shlex.quote(f"label={CLUSTER_LABEL}={self._props['cluster_name']}")
         output = manager.must(
             f"docker service ls --filter {label} --format '{{{{.Name}}}} {{{{.Replicas}}}}'",

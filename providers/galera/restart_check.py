@@ -32,7 +32,9 @@ class MemberCopiesProvider(CopiesCheckProvider):
         """Members on one server count once, because a restart of Docker stops them together."""
         runs = zip(props["members"], member_runs(props["members"]), strict=True)
         synced = {
-            (one["ssh"]["host"], one["ssh"].get("port")) for one, run in runs if run.image and not run.lacks
+            (member["ssh"]["host"], member["ssh"].get("port"))
+            for member, run in runs
+            if run.image and not run.lacks
         }
         return "" if len(synced) > 1 else "fewer than two of the declared servers have a Synced member"
 

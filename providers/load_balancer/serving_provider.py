@@ -95,7 +95,7 @@ class _Wait:
         self._tasks: set[str] = set()
 
     def until_it_serves(self) -> str:
-        """The member behind the writer port, once both ports lead to one."""
+        """Return the member behind the writer port, once both ports lead to one."""
         return self._patience.until(
             self._poll,
             who=self._service,
@@ -150,7 +150,7 @@ def _task(props: Mapping[str, Any]) -> TaskView:
 
 
 def _member_behind(server: Session, props: Mapping[str, Any], port: str) -> str:
-    """Name of the member that answers SQL behind a port. Raises GaleraError if none does."""
+    """Return the name of the member that answers SQL behind a port. Raises GaleraError if none does."""
     authority = props.get("authority") or ""
     with sql(server, whole(props, port), str(props["password"]), authority=authority) as connection:
         return values(connection, "SHOW GLOBAL VARIABLES LIKE 'wsrep_node_name'").get("wsrep_node_name", "")
