@@ -44,7 +44,7 @@ class RestartWatch:
                 self.guard()
             return differs or self.by_docker
 
-        return pulumi.Output.all(**{one.service_name: spec_digest(one) for one in specs}).apply(judge)
+        return pulumi.Output.all(**{spec.service_name: spec_digest(spec) for spec in specs}).apply(judge)
 
     def guarding(self, spec: SwarmServiceArgs, check_copies: Callable[[], None]) -> SwarmServiceArgs:
         """The service with the same guards before a restart that its digest does not show."""
@@ -66,7 +66,7 @@ class RestartWatch:
 def guard_data(settings: Settings) -> None:
     """Call it before any resource is declared. Raises RunError."""
     found = list(losses(settings))
-    if refused := [f"{one.text}; {one.remedy}" for one in found if one.remedy]:
+    if refused := [f"{loss.text}; {loss.remedy}" for loss in found if loss.remedy]:
         raise pulumi.RunError("\n  ".join(["refused, and the stack file was not applied:", *refused]))
     _guard_certain_restarts(settings)
     for loss in found:
@@ -74,7 +74,7 @@ def guard_data(settings: Settings) -> None:
 
 
 def ephemeral_members(settings: Settings) -> RestartWatch | None:
-    """None unless the deployed members keep their data in their containers."""
+    """Return None unless the deployed members keep their data in their containers."""
     state = State(settings.deployed)
     facts = state.running.get("database", {})
     if facts.get("storage") != "ephemeral":
@@ -82,8 +82,8 @@ def ephemeral_members(settings: Settings) -> RestartWatch | None:
     return RestartWatch(
         state=state,
         subject="the only member" if facts["members"] == 1 else "the members",
-        data=[ephemeral_database(one.server.name for one in settings.members[: facts["members"]])],
-        by_docker=bool(_restarting_docker(settings, (one.server for one in settings.members))),
+        data=[ephemeral_database(member.server.name for member in settings.members[: facts["members"]])],
+        by_docker=bool(_restarting_docker(settings, (member.server for member in settings.members))),
     )
 
 
@@ -91,7 +91,7 @@ def aerospike_nodes(settings: Settings) -> RestartWatch:
     """A namespace that is or will be in memory survives a rolling restart only with two copies throughout."""
     state = State(settings.deployed)
     before = state.running.get("aerospike", {}).get("namespaces", {})
-    servers = [one.name for one in settings.servers[: len(state.all(":JoinedNode"))]]
+    servers = [server.name for server in settings.servers[: len(state.all(":JoinedNode"))]]
     data = [
         memory_namespace(new.name, servers, min(old["replicationFactor"], new.replication_factor))
         for new in (settings.aerospike.effective_namespaces if settings.aerospike.enabled else ())
@@ -101,7 +101,9 @@ def aerospike_nodes(settings: Settings) -> RestartWatch:
 
 
 def _guard_certain_restarts(settings: Settings) -> None:
-    """Refusals that need not wait for a service's spec, so that no server is ordered or file replaced."""
+    """Yield the refusals that need not wait for a service's spec, so that no server is ordered or file
+    replaced.
+    """
     state, after = State(settings.deployed), wanted(settings)
     before, members, nodes = state.running, ephemeral_members(settings), aerospike_nodes(settings)
     if members and (members.by_docker or before["database"]["etcd"] != after["database"]["etcd"]):
@@ -119,14 +121,19 @@ def _guard_certain_restarts(settings: Settings) -> None:
 
 
 def _resized(state: State, servers: Iterable[Server]) -> list[str]:
-    """The servers that change their size in place. Replacements are judged in providers/topology."""
-    guests = {one.get("hostname"): one for one in state.all(":VirtualGuest").values()}
+    """Return the servers that change their size in place. Replacements are judged in providers/topology."""
+    guests = {guest.get("hostname"): guest for guest in state.all(":VirtualGuest").values()}
     found = []
-    for one in (one for one in servers if one.name in guests):
-        sizes = {"cpus": one.cpus, "memory_mb": one.memory_mb, "flavor": one.flavor, "disks": [*one.disks_gb]}
-        effects, _ = compare(guests[one.name], {**guests[one.name], **sizes})
+    for server in (server for server in servers if server.name in guests):
+        sizes = {
+            "cpus": server.cpus,
+            "memory_mb": server.memory_mb,
+            "flavor": server.flavor,
+            "disks": [*server.disks_gb],
+        }
+        effects, _ = compare(guests[server.name], {**guests[server.name], **sizes})
         if effects.keys() & sizes and Effect.REPLACE not in effects.values():
-            found.append(one.name)
+            found.append(server.name)
     return found
 
 
@@ -134,10 +141,10 @@ def _restarting_docker(settings: Settings, servers: Iterable[Server]) -> list[st
     """Datacenter and instance type become labels, which Docker reloads without a restart."""
     state = State(settings.deployed)
     return [
-        one.name
-        for one in servers
-        if state.restart_key(one.name)
-        not in ("", settings_for(host_plan(settings, one), datacenter="", instance_type="").restart_key)
+        server.name
+        for server in servers
+        if state.restart_key(server.name)
+        not in ("", settings_for(host_plan(settings, server), datacenter="", instance_type="").restart_key)
     ]
 
 

@@ -92,7 +92,7 @@ class Etcd(pulumi.ComponentResource):
             {"name": member_name(name, index), "ssh": host.ssh, "peer_url": self._peer_url(index)}
             for index, host in enumerate(args.hosts)
         ]
-        everywhere = [one for host in args.hosts for one in host.ready]
+        everywhere = [resource for host in args.hosts for resource in host.ready]
         self._release = EtcdRelease(
             f"{name}-release",
             EtcdReleaseArgs(image=args.image, peers=self.peers, volume=VOLUME),
@@ -149,7 +149,7 @@ class Etcd(pulumi.ComponentResource):
         )
 
     def _settings(self, index: int) -> pulumi.Output[str]:
-        """etcd's configuration, except for what is decided when the member is added."""
+        """Return etcd's configuration, except for what is decided when the member is added."""
         args = self._args
         tls = {
             "cert-file": _CERTIFICATE,
@@ -223,7 +223,7 @@ class Etcd(pulumi.ComponentResource):
         )
 
     def _certificate(self, index: int, name: str) -> Certificate:
-        """A member's certificate, for all of its names and addresses."""
+        """Return a member's certificate, for all of its names and addresses."""
         return self._args.authority.issue(
             f"{name}-certificate",
             common_name=name,
@@ -233,7 +233,7 @@ class Etcd(pulumi.ComponentResource):
         )
 
     def _identity(self, name: str, issued: Certificate) -> list[SwarmFile]:
-        """The member's certificate and key as container files."""
+        """Return the member's certificate and key as container files."""
         child = pulumi.ResourceOptions(parent=self)
         certificate = SwarmFileArgs(path=_CERTIFICATE, content=issued.certificate)
         key = SwarmFileArgs(path=_KEY, content=issued.private_key, mode=0o400, salt=self._salt)
@@ -307,7 +307,7 @@ def export_etcd(infra: Infrastructure, etcd: Etcd) -> None:
 
 
 def member_name(cluster: str, index: int) -> str:
-    """Name of a member, and of its service: `etcd-1` is the first."""
+    """Return the name of a member, and of its service: `etcd-1` is the first."""
     return f"{cluster}-{index + 1}"
 
 

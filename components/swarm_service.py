@@ -148,7 +148,7 @@ class SwarmService(pulumi.ComponentResource):
             pulumi.ResourceOptions(parent=self, hooks=revised),
         )
         self.spec_digest = revisions.of("spec")
-        mounted = " ".join(one.name for one in args.volumes if one.options)
+        mounted = " ".join(volume.name for volume in args.volumes if volume.options)
         self._service = docker.Service(
             name,
             name=args.service_name,
@@ -210,7 +210,7 @@ class SwarmService(pulumi.ComponentResource):
 
         def note(update: pulumi.ResourceHookArgs) -> None:
             self._is_changed = True
-            old, new = ((one or {}).get("taskSpec") for one in (update.old_inputs, update.new_inputs))
+            old, new = ((inputs or {}).get("taskSpec") for inputs in (update.old_inputs, update.new_inputs))
             if old != new and self.args.before_repair and not self._is_revised:
                 self.args.before_repair()
             if old != new and is_preview:
@@ -219,7 +219,10 @@ class SwarmService(pulumi.ComponentResource):
         return note
 
     def _replicas(self, name: str, args: SwarmServiceArgs, digest: pulumi.Output[str]) -> pulumi.Input[int]:
-        """The number of replicas. With seats it is read from the swarm, since the state predates them."""
+        """Return the number of replicas.
+
+        With seats it is read from the swarm, since the state predates them.
+        """
         if args.seats is None:
             return args.replicas
         rest = json.dumps([dict(args.labels), _ROLLING, _RESTARTING], sort_keys=True)
@@ -243,8 +246,8 @@ def _task_spec(args: SwarmServiceArgs) -> docker.ServiceTaskSpecArgs:
         networks_advanceds=[
             docker.ServiceTaskSpecNetworksAdvancedArgs(id=args.network_id, aliases=list(args.aliases)),
             *(
-                docker.ServiceTaskSpecNetworksAdvancedArgs(id=one, aliases=[])
-                for one in args.extra_network_ids
+                docker.ServiceTaskSpecNetworksAdvancedArgs(id=network_id, aliases=[])
+                for network_id in args.extra_network_ids
             ),
         ],
         placement=docker.ServiceTaskSpecPlacementArgs(
@@ -280,13 +283,14 @@ def _container_spec(args: SwarmServiceArgs) -> docker.ServiceTaskSpecContainerSp
 
 
 def _environment(args: SwarmServiceArgs) -> dict[str, pulumi.Input[str]]:
-    """The environment, with search domains as LOCALDOMAIN (resolv.conf(5)): the provider can never remove a
-    service's DNS config once it is set."""
+    """Return the environment, with search domains as LOCALDOMAIN (resolv.conf(5)): the provider can never
+    remove a service's DNS config once it is set.
+    """
     return {**args.env, **({"LOCALDOMAIN": " ".join(args.search_domains)} if args.search_domains else {})}
 
 
 def spec_digest(args: SwarmServiceArgs) -> pulumi.Output[str]:
-    """A digest of the parts of the spec whose change makes Swarm recreate the tasks.
+    """Return a digest of the parts of the spec whose change makes Swarm recreate the tasks.
 
     For checks that run before the service changes. Checks that run afterwards use `SwarmService.spec_digest`.
     """

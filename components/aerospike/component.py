@@ -135,7 +135,7 @@ class Aerospike(pulumi.ComponentResource):
         )
 
     def _agent(self) -> SwarmService:
-        """The discovery agent, which introduces the nodes to each other. It may run on any server."""
+        """Return the discovery agent, which introduces the nodes to each other. It may run on any server."""
         args, name = self._args, f"{self._args.cluster_name}-discovery"
         script = f"{_SECRETS}/discovery"
         return SwarmService(
@@ -156,7 +156,7 @@ class Aerospike(pulumi.ComponentResource):
                 readiness=ReadinessCheck(managers=args.managers, timeout_seconds=args.timeout_seconds),
             ),
             pulumi.ResourceOptions(
-                parent=self, depends_on=[one for host in self._args.hosts for one in host.ready]
+                parent=self, depends_on=[resource for host in self._args.hosts for resource in host.ready]
             ),
         )
 
@@ -239,7 +239,7 @@ class Aerospike(pulumi.ComponentResource):
     def _has_metadata_volume(self) -> bool:
         """Nodes with in-memory namespaces are not restarted to gain it, but keep it once they have it."""
         had_it = bool(self._args.watch.state.last("aerospike").get("hasMetadataVolume"))
-        return had_it or all(one.storage != "memory" for one in self._args.namespaces)
+        return had_it or all(namespace.storage != "memory" for namespace in self._args.namespaces)
 
     def _metadata_directory(
         self, index: int, volume: Volume, before: Sequence[pulumi.Resource]
@@ -311,13 +311,13 @@ def declare_aerospike(infra: Infrastructure) -> Aerospike:
             search_domains=infra.search_domains,
             namespaces=[
                 NamespaceConf(
-                    name=one.name,
-                    replication_factor=one.replication_factor,
-                    storage=one.storage,
-                    size_mb=one.size_mb,
-                    default_ttl_seconds=one.default_ttl_seconds,
+                    name=namespace.name,
+                    replication_factor=namespace.replication_factor,
+                    storage=namespace.storage,
+                    size_mb=namespace.size_mb,
+                    default_ttl_seconds=namespace.default_ttl_seconds,
                 )
-                for one in section.effective_namespaces
+                for namespace in section.effective_namespaces
             ],
             watch=aerospike_nodes(settings),
             # Running nodes are not restarted to gain this, since a restart can lose or revive records.
@@ -344,7 +344,7 @@ def declare_aerospike(infra: Infrastructure) -> Aerospike:
 
 
 def kept_copies(settings: Settings) -> dict[str, KeptCopies]:
-    """For the topology guard: the servers with nodes, and the smallest replication factor."""
+    """Return the servers with nodes and the smallest replication factor, for the topology guard."""
     section = settings.aerospike
     if not section.enabled:
         return {}

@@ -175,7 +175,7 @@ class ConsulAgent(pulumi.ComponentResource):
         )
 
     def _files(self, issued: Certificate) -> list[SwarmFile]:
-        """Configuration, secrets and certificate."""
+        """Return the files with the configuration, the secrets and the certificate."""
         files = {
             "config": SwarmFileArgs(path=f"{INSIDE}/config/agent.json", content=self._config()),
             "certificate": SwarmFileArgs(path=f"{INSIDE}/tls/agent.pem", content=issued.certificate),

@@ -209,7 +209,7 @@ class LoadBalancer(pulumi.ComponentResource):
 
 
 def programs(plan: BalancerPlan) -> dict[str, str]:
-    """The scripts in a load balancer's container, by name."""
+    """Return the scripts in a load balancer's container, by name."""
     names = ["health", "serve", "members.lua", "writer.lua", "discovery.lua"]
     names += ["nearby.lua"] * plan.wan + ["trust.lua"] * plan.client_address
     texts = {name: (_SERVICE_FILES / name).read_text("utf-8") for name in names}
