@@ -114,7 +114,7 @@ _PLAINLY = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def hasty_rules() -> str:
-    """The shipped rules, with their `for` durations in seconds instead of minutes and hours."""
+    """Return the shipped rules, with their `for` durations in seconds instead of minutes and hours."""
     return re.sub(r"for: (\d+)[mh]\n", r"for: \1s\n", RULES.read_text())
 
 
@@ -126,7 +126,7 @@ class Alarms:
     password: str
 
     def there(self) -> dict[str, bool]:
-        """The active alerts, and whether each is sent to receivers."""
+        """Return the active alerts, and whether each is sent to receivers."""
         login = base64.b64encode(f"{PAGE_USER}:{self.password}".encode()).decode()
         asked = urllib.request.Request(
             f"{self.url}/api/v2/alerts", headers={"Authorization": f"Basic {login}"}
@@ -134,9 +134,9 @@ class Alarms:
         with _PLAINLY.open(asked, timeout=10) as answer:
             found = json.load(answer)
         notified: dict[str, bool] = {}
-        for one in found:
-            name = one["labels"]["alertname"]
-            notified[name] = notified.get(name, False) or one["status"]["state"] != "suppressed"
+        for alert in found:
+            name = alert["labels"]["alertname"]
+            notified[name] = notified.get(name, False) or alert["status"]["state"] != "suppressed"
         return notified
 
 
@@ -195,22 +195,24 @@ class Diary:
         return there
 
     def notified(self) -> set[str]:
-        """The alerts that are being sent to receivers now."""
+        """Return the alerts that are being sent to receivers now."""
         return {alert for alert, is_notified in self.look().items() if is_notified}
 
     def await_came(self, *alerts: str, seconds: float = 180) -> None:
         """Waits until these alerts are active."""
-        self._until(lambda one: one.came is not None, alerts, seconds)
+        self._until(lambda alarm: alarm.came is not None, alerts, seconds)
 
     def await_gone(self, *alerts: str, seconds: float = 180) -> None:
         """Waits until these alerts have resolved."""
-        self._until(lambda one: one.went is not None, alerts, seconds)
+        self._until(lambda alarm: alarm.went is not None, alerts, seconds)
 
     def _until(self, holds: Callable[[Course], bool], alerts: Iterable[str], seconds: float) -> None:
         start = time.monotonic()
         while True:
             there = self.look()
-            lacking = [f"{one} ({self.courses[one]})" for one in alerts if not holds(self.courses[one])]
+            lacking = [
+                f"{alert} ({self.courses[alert]})" for alert in alerts if not holds(self.courses[alert])
+            ]
             if not lacking:
                 return
             late = f"not within {seconds:.0f} s: {'; '.join(lacking)}; there are {there}"

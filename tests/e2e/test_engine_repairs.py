@@ -76,7 +76,7 @@ def test_most_managers_stop_on_full_disks(site: Site) -> None:
     writes = "head -c 400000 /dev/urandom | timeout 5 docker config create c$(date +%s%N) - || true"
 
     def most_have_stopped() -> bool:
-        return sum("manager stopped" in one.run(f"{writes}; {asks_error}") for one in servers) > 1
+        return sum("manager stopped" in server.run(f"{writes}; {asks_error}") for server in servers) > 1
 
     try:
         full_disk(servers[1:], lambda: None)
@@ -86,7 +86,9 @@ def test_most_managers_stop_on_full_disks(site: Site) -> None:
     site.repeat_up()
     assert site.cluster.synced()
     nodes = "timeout 5 docker node ls || true"
-    await_condition("all managers to rejoin", lambda: all("Leader" in one.run(nodes) for one in servers), 120)
+    await_condition(
+        "all managers to rejoin", lambda: all("Leader" in server.run(nodes) for server in servers), 120
+    )
 
 
 def test_a_task_that_a_worker_got_on_a_full_disk(site: Site) -> None:

@@ -143,8 +143,9 @@ class Members:
             self.restart_on_failure(*numbers)
 
     def _of_flavor(self) -> list[str]:
-        """The options for a flavor, as the program sets them: its scripts override ours, and start as
-        root."""
+        """Return the options for a flavor, as the program sets them: its scripts override ours, and start as
+        root.
+        """
         if not self.flavor:
             return []
         scripts = sorted((SERVICE / self.flavor).iterdir())
@@ -326,7 +327,7 @@ class Ledger:
                 self._stop.wait(0.1)
 
     def longest_gap(self, since: float) -> float:
-        """The longest time without an acknowledged row after a moment."""
+        """Return the longest time without an acknowledged row after a moment."""
         moments = sorted(moment for moment, _ in self.acknowledged if moment >= since)
         return max((b - a for a, b in zip([since, *moments], moments, strict=False)), default=float("inf"))
 

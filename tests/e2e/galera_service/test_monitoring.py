@@ -36,10 +36,10 @@ def diary(watching: Watching) -> Iterator[Diary]:
 
 
 def alerts_in_status(watching: Watching) -> set[tuple[str, str]]:
-    """The firing alerts and their instances, as `status` gets them."""
+    """Return the firing alerts and their instances, as `status` gets them."""
     prometheus = f"{watching.members.prefix}-prometheus"
     answer = docker("exec", "--interactive", prometheus, *alerts.QUESTION, stdin=alerts.LOGIN)
-    return {(one.name, one.of) for one in alerts.read_alerts(answer)}
+    return {(alert.name, alert.of) for alert in alerts.read_alerts(answer)}
 
 
 def test_status_learns_which_alerts_fire(watching: Watching) -> None:
@@ -179,7 +179,8 @@ def test_a_job_needs_too_much_memory(watching: Watching, diary: Diary) -> None:
     diary.await_came("SessionsEndedForMemory")
     named = f"ended sessions of the account {hungry_jobs.ACCOUNT}"
     eventually(
-        "the account is named", lambda: any(named in str(one.get("subject")) for one in watching.letters())
+        "the account is named",
+        lambda: any(named in str(letter.get("subject")) for letter in watching.letters()),
     )
     members.inside(1, "sed -i 's/^[0-9]*/0/' /dev/shm/galera-swarm/ended_for_memory")  # long ago
     diary.healed("SessionsEndedForMemory")
@@ -197,8 +198,10 @@ def test_a_member_is_voted_out(watching: Watching, diary: Diary) -> None:
     members.synced(1, 2, 3)
 
     def is_named() -> bool:
-        subjects = [str(one.get("subject")) for one in watching.letters()]
-        return any("galera-2 was voted out" in one and "INSERT INTO odd." in one for one in subjects)
+        subjects = [str(letter.get("subject")) for letter in watching.letters()]
+        return any(
+            "galera-2 was voted out" in subject and "INSERT INTO odd." in subject for subject in subjects
+        )
 
     eventually("a mail with the statement", is_named, 90)
     members.inside(2, f"/opt/galera-swarm/consistency delete-data $(ls {NOTES}/voted-out)")
@@ -245,7 +248,7 @@ def a_person_understands(watching: Watching) -> None:
     helps = "docs/runbooks/cluster.md#quorum-is-lost"
 
     def mails() -> list[dict[str, object]]:
-        return [one for one in watching.letters() if one.get("subject") == f"[tried] {summary}"]
+        return [letter for letter in watching.letters() if letter.get("subject") == f"[tried] {summary}"]
 
     eventually("a mail", lambda: bool(mails()), 90)
     (mail,) = mails()
@@ -254,7 +257,9 @@ def a_person_understands(watching: Watching) -> None:
     lines = str(mail["text"]).splitlines()
     assert (lines[0], lines[2]) == (summary, f"  what to do  {helps}")
     assert "http://db-1.test:9093" in lines
-    posts = [one["post"]["commonAnnotations"] for one in watching.letters() if one.get("path") == "/a-key"]
+    posts = [
+        letter["post"]["commonAnnotations"] for letter in watching.letters() if letter.get("path") == "/a-key"
+    ]
     assert {"summary": summary, "help": helps} in posts
 
 

@@ -43,22 +43,22 @@ _FIVE_RESTARTS = "0+60x551 " + "0+60x10 " * 5
 
 #: Ten hours of a stack in which all is well, in Prometheus' notation: start+step x count.
 WELL = {
-    **{f"up{one}": "1x600" for one in (*_MEMBERS, *_SERVERS, *_ETCD)},
+    **{f"up{labels}": "1x600" for labels in (*_MEMBERS, *_SERVERS, *_ETCD)},
     "up{server='db-1',job='load-balancer'}": "1x600",
     _MANAGER: "1x600",
     _UNTAKEN: "2x600",
-    **{f"mysql_up{one}": "1x600" for one in _MEMBERS},
-    **{f"{_STATUS}cluster_status{one}": "1x600" for one in _MEMBERS},
-    **{f"{_STATUS}cluster_size{one}": "3x600" for one in _MEMBERS},
-    **{f"{_STATUS}local_state{one}": "4x600" for one in _MEMBERS},
-    **{f"{_STATUS}flow_control_paused_ns{one}": "0+1000000x600" for one in _MEMBERS},
+    **{f"mysql_up{labels}": "1x600" for labels in _MEMBERS},
+    **{f"{_STATUS}cluster_status{labels}": "1x600" for labels in _MEMBERS},
+    **{f"{_STATUS}cluster_size{labels}": "3x600" for labels in _MEMBERS},
+    **{f"{_STATUS}local_state{labels}": "4x600" for labels in _MEMBERS},
+    **{f"{_STATUS}flow_control_paused_ns{labels}": "0+1000000x600" for labels in _MEMBERS},
     **{f"mysql_galera_status_info{_UUID.format(n, 'a')}": "1x600" for n in (1, 2, 3)},
-    **{f"etcd_server_has_leader{one}": "1x600" for one in _ETCD},
+    **{f"etcd_server_has_leader{labels}": "1x600" for labels in _ETCD},
     _WRITER: "1x600",
     _SITE: "2x600",
-    **{f"consul_server_isLeader{one}": f"{int(n == 1)}x600" for one, n in _CONSUL.items()},
-    **{f"up{one}": "1x600" for one in _CONSUL},
-    **{f"mysql_global_status_uptime{one}": "0+60x600" for one in _MEMBERS},
+    **{f"consul_server_isLeader{labels}": f"{int(n == 1)}x600" for labels, n in _CONSUL.items()},
+    **{f"up{labels}": "1x600" for labels in _CONSUL},
+    **{f"mysql_global_status_uptime{labels}": "0+60x600" for labels in _MEMBERS},
     _STARTED: "1000x600",
     _CLOCK: "5+60x600",
     f"node_filesystem_avail_bytes{_DISK}": "50x600",
@@ -75,20 +75,20 @@ WELL = {
 
 
 def series(metric: str, n: int) -> str:
-    """The series of one member."""
+    """Return the series of one member."""
     return f"{metric}{list(_MEMBERS)[n - 1]}"
 
 
 def disk(*, avail: str, free: str) -> dict[str, str]:
-    """A disk's series. avail: what users may still take. free: what is unused."""
+    """Return a disk's series. avail: what users may still take. free: what is unused."""
     return {f"node_filesystem_avail_bytes{_DISK}": avail, f"node_filesystem_free_bytes{_DISK}": free}
 
 
 def gone(*numbers: int) -> dict[str, str]:
-    """The series of lost servers and of everything on them."""
-    dead = [list(one)[n - 1] for one in (_SERVERS, _ETCD) for n in numbers]
+    """Return the series of lost servers and of everything on them."""
+    dead = [list(labels)[n - 1] for labels in (_SERVERS, _ETCD) for n in numbers]
     return {
-        **{f"up{one}": "0x600" for one in dead},
+        **{f"up{labels}": "0x600" for labels in dead},
         **{f"etcd_server_has_leader{list(_ETCD)[n - 1]}": "_x600" for n in numbers},
         **{series("mysql_up", n): "0x600" for n in numbers},
     }
@@ -97,11 +97,13 @@ def gone(*numbers: int) -> dict[str, str]:
 def unanswered(mysql_up: str, up: str) -> dict[str, str]:
     """No member has metrics of its own for the last ten minutes."""
     rest = {
-        one: f"{values.removesuffix('x600')}x590 _x10" for one, values in WELL.items() if "'galera-" in one
+        labels: f"{values.removesuffix('x600')}x590 _x10"
+        for labels, values in WELL.items()
+        if "'galera-" in labels
     }
     known = {
-        f"{metric}{one}": values
-        for one in _MEMBERS
+        f"{metric}{labels}": values
+        for labels in _MEMBERS
         for metric, values in (("mysql_up", mysql_up), ("up", up))
     }
     return {**rest, **known}
@@ -191,8 +193,8 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
     "a new site that answered once": ({_SITE: "_x560 0x10 1x10 0x20"}, {"SiteDown"}),
     "two of Consul's servers gone, the leader among them": (
         {
-            **{f"up{one}": "0x600" for one in list(_CONSUL)[:2]},
-            **{f"consul_server_isLeader{one}": "_x600" for one in list(_CONSUL)[:2]},
+            **{f"up{labels}": "0x600" for labels in list(_CONSUL)[:2]},
+            **{f"consul_server_isLeader{labels}": "_x600" for labels in list(_CONSUL)[:2]},
         },
         {"ConsulWithoutLeader"},
     ),
@@ -230,7 +232,7 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {"ServerSilent", "SwarmWithoutQuorum", "MemberDown", "EtcdWithoutQuorum"},
     ),
     "the programs that watch two servers gone": (
-        {f"up{one}": "1x500 0x100" for one in list(_SERVERS)[1:]},
+        {f"up{labels}": "1x500 0x100" for labels in list(_SERVERS)[1:]},
         {"ServerUnseen"},
     ),
     "such a program gone for half an hour": ({f"up{list(_SERVERS)[2]}": "1x570 0x30"}, set()),
@@ -326,8 +328,8 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
     "a load balancer gone": ({"up{server='db-1',job='load-balancer'}": "0x600"}, {"LoadBalancerDown"}),
     "two of etcd's members gone": (
         {
-            **{f"up{one}": "0x600" for one in list(_ETCD)[1:]},
-            **{f"etcd_server_has_leader{one}": "_x600" for one in list(_ETCD)[1:]},
+            **{f"up{labels}": "0x600" for labels in list(_ETCD)[1:]},
+            **{f"etcd_server_has_leader{labels}": "_x600" for labels in list(_ETCD)[1:]},
         },
         {"EtcdWithoutQuorum"},
     ),
@@ -367,13 +369,13 @@ def judge(cases: dict[str, tuple[dict[str, str], set[str]]], at: str, tmp_path: 
         {
             "name": name,
             "interval": "1m",
-            "input_series": [{"series": one, "values": values} for one, values in given.items()],
+            "input_series": [{"series": series, "values": values} for series, values in given.items()],
             "promql_expr_test": [
                 {
                     "expr": fires,
                     "eval_time": at,
                     "exp_samples": [
-                        {"labels": f'{{alertname="{one}"}}', "value": 1} for one in sorted(alerts)
+                        {"labels": f'{{alertname="{alert}"}}', "value": 1} for alert in sorted(alerts)
                     ],
                 }
             ],

@@ -90,7 +90,7 @@ CLOCK = Damage(ahead=3600)
 
 
 def status(damages: Mapping[str, Damage]) -> tuple[StackNow, list[str]]:
-    """What `status` collects, and the commands that it runs."""
+    """Return what `status` collects, and the commands that it runs."""
     servers = {name: FakeServer(name, damages) for name in NAMES}
 
     def connect(target, **_):

@@ -85,8 +85,13 @@ class FakeCluster:
             for n, name in self.servers.items()
         ]
         servers = [
-            {"hostname": one["server"], "id": 100007.0, "privateIp": one["host"], "datacenter": "fra02"}
-            for one in each(22)
+            {
+                "hostname": endpoint["server"],
+                "id": 100007.0,
+                "privateIp": endpoint["host"],
+                "datacenter": "fra02",
+            }
+            for endpoint in each(22)
         ]
         return {
             "access": {"keyFile": __file__, "hosts": hosts},
@@ -119,7 +124,7 @@ class FakeCluster:
 
     def _answer(self, host: Host, outputs: Any, _declared: Declared) -> live._Answer:
         name, number = host.name, int(host.name.rpartition("-")[2])
-        probes = [one for one in planned_probes(outputs) if one.source == name]
+        probes = [probe for probe in planned_probes(outputs) if probe.source == name]
         rows = self._rows(name, number)
         if number in self.dead:
             return live._Answer(
@@ -135,14 +140,16 @@ class FakeCluster:
         serving = [self.servers[n] for n in balancing if self.synced]
         nodes = [
             {
-                "ID": one,
-                "Hostname": one,
+                "ID": name,
+                "Hostname": name,
                 "Status": "Down" if n in self.dead else "Ready",
                 "Availability": "Active",
             }
-            for n, one in self.servers.items()
+            for n, name in self.servers.items()
         ]
-        services = [{"Name": one, "Replicas": count, "Image": "x"} for one, count in self._replicas().items()]
+        services = [
+            {"Name": name, "Replicas": count, "Image": "x"} for name, count in self._replicas().items()
+        ]
         compared = Compared(time=AT.timestamp(), whole=AT.timestamp(), members=["galera-1", "galera-2"])
         checked = {"time": AT.timestamp(), "blind": "no member answers" * (not self.synced), **self.checked}
         return live._Answer(

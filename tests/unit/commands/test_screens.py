@@ -104,7 +104,7 @@ def piped(command: str) -> tuple[int, str]:
 
 def causes_on(screen: str) -> list[str]:
     return [
-        " ".join(one.split()) for one in re.findall(r"(?m)^Problem.*(?:\n(?!  |Problem|Next).*)*", screen)
+        " ".join(text.split()) for text in re.findall(r"(?m)^Problem.*(?:\n(?!  |Problem|Next).*)*", screen)
     ]
 
 
@@ -121,7 +121,7 @@ def test_a_screen_shows_what_the_json_says(
     status, terminal = typed(command, columns, rows)
 
     assert [
-        one for one in expected(json.loads(text)) if not any(one in line for line in terminal.lines)
+        text for text in expected(json.loads(text)) if not any(text in line for line in terminal.lines)
     ] == []
     assert "…" not in terminal.written
     assert "unexpected" not in terminal.written

@@ -37,9 +37,11 @@ Keys = dict[str, Any]
 
 
 def as_released(engine: FakeEngine) -> FakeEngine:
-    """The state without the resources and records that release 0.1.0 did not have."""
+    """Return the state without the resources and records that release 0.1.0 did not have."""
     old, later = copy(engine), (REVISIONS, NODE_COPIES, MEMBER_COPIES)
-    old.registered = {urn: one for urn, one in engine.registered.items() if one.type not in later}
+    old.registered = {
+        urn: resource for urn, resource in engine.registered.items() if resource.type not in later
+    }
     old.shown = {"": engine.outputs}
     return old
 
@@ -48,7 +50,7 @@ def as_released(engine: FakeEngine) -> FakeEngine:
 def test_an_unchanged_stack_of_an_earlier_release_passes(stacks: Stacks, keys: Keys) -> None:
     engine, asked = changed(stacks, as_released(stacks.deployed(keys)), keys)
     assert (restarted(engine), asked) == ([], "")
-    assert not any(one.plain["restarts"] for one in engine.of_type(NODE_COPIES, MEMBER_COPIES))
+    assert not any(resource.plain["restarts"] for resource in engine.of_type(NODE_COPIES, MEMBER_COPIES))
 
 
 @pytest.mark.parametrize("state", [copy, as_released])
@@ -146,10 +148,10 @@ def test_each_deployed_node_restarts_after_a_check_on_its_former_port(stacks: St
     change = {SIZE: 2048, "aerospike.port": 3010, "aerospike.replicas": 3}
     engine, asked = changed(stacks, stacks.deployed(RECORDS), RECORDS | change)
     checks = engine.of_type(NODE_COPIES)
-    assert [(one.plain["port"], one.plain["size"]) for one in checks if one.plain["restarts"]] == [
+    assert [(check.plain["port"], check.plain["size"]) for check in checks if check.plain["restarts"]] == [
         (3000, 2)
     ] * 2
-    assert all(one.urn in engine.before(engine[SERVICE, one.plain["service"]]) for one in checks)
+    assert all(check.urn in engine.before(engine[SERVICE, check.plain["service"]]) for check in checks)
     assert asked == ""
 
 
@@ -161,7 +163,9 @@ def test_what_a_disabled_service_left_is_remembered(stacks: Stacks) -> None:
 
 
 def mounted(engine: FakeEngine, service: str) -> list[str]:
-    return [one["source"] for one in engine[SERVICE, service].plain["taskSpec"]["containerSpec"]["mounts"]]
+    return [
+        mount["source"] for mount in engine[SERVICE, service].plain["taskSpec"]["containerSpec"]["mounts"]
+    ]
 
 
 def test_a_memory_namespace_does_not_take_the_metadata_volume_away(stacks: Stacks) -> None:
@@ -174,7 +178,7 @@ def test_a_memory_namespace_does_not_take_the_metadata_volume_away(stacks: Stack
 def test_running_nodes_gain_expiry_only_with_a_change_of_their_namespaces(stacks: Stacks) -> None:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(
-            aerospike, "aerospike_conf", lambda one: aerospike_conf(replace(one, expires_all=False))
+            aerospike, "aerospike_conf", lambda args: aerospike_conf(replace(args, expires_all=False))
         )
         old = run(lambda: deploy(stacks.settings(RECORDS)))
     assert restarted(changed(stacks, old, RECORDS)[0]) == []
@@ -226,7 +230,9 @@ def test_only_a_size_that_no_node_has_used_can_be_reverted(
     old = stacks.deployed(RECORDS)
     new, _ = changed(stacks, old, RECORDS | {SIZE: 2048})
     stopped = copy(old)
-    stopped.registered = old.registered | {one.urn: one for one in new.of_type("docker:index/secret:Secret")}
+    stopped.registered = old.registered | {
+        resource.urn: resource for resource in new.of_type("docker:index/secret:Secret")
+    }
     assert "only if an unfinished run" in changed(stacks, stopped, RECORDS)[1]
     with pytest.raises(pulumi.RunError, match="truncates"):
         changed(stacks, stopped, RECORDS | {SIZE: 512})
@@ -254,7 +260,9 @@ def test_a_resize_does_not_reboot_the_only_copy(stacks: Stacks, keys: Keys, word
 def test_a_password_that_an_earlier_release_refreshed_is_asked_about(stacks: Stacks) -> None:
     old = copy(stacks.deployed(PERSISTENT))
     (user,) = (
-        one for one in old.of_type("pulumi-python:dynamic/galera:DatabaseUser") if one.plain["user"] == "demo"
+        resource
+        for resource in old.of_type("pulumi-python:dynamic/galera:DatabaseUser")
+        if resource.plain["user"] == "demo"
     )
     old.registered = old.registered | {user.urn: replace(user, outputs={**user.outputs, "password": ""})}
     assert changed(stacks, old, PERSISTENT)[1] == "user demo@%: its password is reset"

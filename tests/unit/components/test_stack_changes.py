@@ -198,8 +198,8 @@ class TestChange:
         after = stacks.deployed({"database.rootPassword": "hush-the-new-one"}, previous=stacks.first(3))
         root = after[ROOT_ACCOUNT, "galera-root-account"]
         assert root.operation == "update"
-        for one in after.of_type(SERVICE, SYNCED, DATABASE, USER):
-            assert root.urn in after.before(one), one.name
+        for resource in after.of_type(SERVICE, SYNCED, DATABASE, USER):
+            assert root.urn in after.before(resource), resource.name
 
     @pytest.mark.parametrize("preview", [False, True])
     def test_one_line_of_my_cnf_touches_the_members_and_their_file_only(
@@ -220,9 +220,9 @@ class TestChange:
     ) -> None:
         def spared(inputs: dict[str, Any]) -> bool:
             after = stacks.deployed(inputs, previous=stacks.first(3))
-            return {one.operation for one in after.of_type(SERVICE, SYNCED, BOOTSTRAP, CONFIG, SECRET)} == {
-                "same"
-            }
+            return {
+                resource.operation for resource in after.of_type(SERVICE, SYNCED, BOOTSTRAP, CONFIG, SECRET)
+            } == {"same"}
 
         # What restarts nobody in company does not do it alone; if somebody is restarted, each is asked.
         together = {key: value for change in SPARING for key, value in change.items()}
@@ -241,24 +241,24 @@ class TestChange:
         replaced = {what for what, how in after.operations.items() if how == "replace"}
         assert replaced == {"pulumi-python:dynamic/softlayer:SshKey ssh-key"}
         stays = after.of_type(GUEST, SERVICE, CONFIG, SECRET, NETWORK, BOOTSTRAP, PASSWORD, GUARD, SETTLED)
-        assert {one.operation for one in stays} == {"same"}
-        assert {one.operation for one in after.of_type(HOST_KEY, NODE, SYNCED)} == {"update"}
+        assert {resource.operation for resource in stays} == {"same"}
+        assert {resource.operation for resource in after.of_type(HOST_KEY, NODE, SYNCED)} == {"update"}
         for check in () if preview else after.of_type(SYNCED):
             assert check.plain["triggers"] == before.registered[check.urn].plain["triggers"]
 
     def test_changed_docker_settings_rerun_each_check(self, stacks: Stacks) -> None:
         after = stacks.deployed({"host.logMaxFiles": 9}, previous=stacks.first(3))
-        settings = [one for one in after.of_type(COMMAND) if one.name.endswith("-settings")]
-        assert {one.operation for one in (*settings, *after.of_type(SYNCED))} == {"update"}
-        assert {one.operation for one in after.of_type(SERVICE)} == {"same"}
+        settings = [command for command in after.of_type(COMMAND) if command.name.endswith("-settings")]
+        assert {resource.operation for resource in (*settings, *after.of_type(SYNCED))} == {"update"}
+        assert {service.operation for service in after.of_type(SERVICE)} == {"same"}
 
     def test_an_upgrade_that_reboots_a_server_reruns_its_members_check(self, stacks: Stacks) -> None:
         after = stacks.deployed({"servers.overrides.db-2.memoryMb": 16384}, previous=stacks.first(3))
         assert after[GUEST, "db-2"].operation == "update"
         assert after[SYNCED, "galera-2-synced"].operation == "update"
         assert after[GUEST, "db-2"].urn in after.before(after[SYNCED, "galera-2-synced"])
-        assert {one.operation for one in after.of_type(SERVICE)} == {"same"}
-        assert {one.operation for one in after.of_type(SYNCED)} == {"update", "same"}
+        assert {service.operation for service in after.of_type(SERVICE)} == {"same"}
+        assert {resource.operation for resource in after.of_type(SYNCED)} == {"update", "same"}
 
     @pytest.mark.parametrize("number", [1, 2, 3])
     @pytest.mark.parametrize("preview", [False, True])
@@ -280,7 +280,7 @@ class TestChange:
         assert replaced - {f"{HOST_KEY} db-{number}-host-key"} == own
         assert preview or f"{HOST_KEY} db-{number}-host-key" in replaced
         stays = after.of_type(SERVICE, CONFIG, SECRET, NETWORK, BOOTSTRAP, PASSWORD, IMAGE)
-        assert {one.operation for one in stays} == {"same"}
+        assert {resource.operation for resource in stays} == {"same"}
 
     def test_a_replaced_server_reruns_its_members_check(self, stacks: Stacks) -> None:
         after = stacks.deployed(

@@ -74,19 +74,19 @@ def carry_out(plan: Plan) -> str:
 )
 def test_only_as_many_restart_as_a_leader_needs(monkeypatch, servers, restarts) -> None:
     def view(server):
-        has_leader = sum(not one.error for one in servers) >= 2
+        has_leader = sum(not entry.error for entry in servers) >= 2
         return SimpleNamespace(
             error=server.error, is_manager=has_leader, is_leaderless=not server.error, managers={}
         )
 
     monkeypatch.setattr(engines, "local_swarm", view)
-    for number, one in enumerate(servers):
-        one.name = f"db-{number}"
+    for number, server in enumerate(servers):
+        server.name = f"db-{number}"
     plan = engines.plan_revival(servers, guard(monkeypatch, servers))
-    assert not any(one.restarts for one in servers)
-    assert [sum(one.name in repair.fault for repair in plan.repairs) for one in servers] == restarts
+    assert not any(server.restarts for server in servers)
+    assert [sum(server.name in repair.fault for repair in plan.repairs) for server in servers] == restarts
     carry_out(plan)
-    assert [one.restarts for one in servers] == restarts
+    assert [server.restarts for server in servers] == restarts
 
 
 REFUSED = "endpoint join on GW Network failed: Bind for 0.0.0.0:3306 failed: port is already allocated\n"
@@ -121,12 +121,12 @@ def test_a_port_is_leaked_only_if_no_container_has_it(output, ok, is_leaked) -> 
 )
 def test_a_restart_spares_a_member_that_is_needed(monkeypatch, serving, leaking, foreign, restarts) -> None:
     servers = [FakeServer(name=n, serves=n in serving, obstacle="stop them" * (n in foreign)) for n in "abc"]
-    stuck = [(one, "stuck") for one in servers if one.name in leaking]
+    stuck = [(server, "stuck") for server in servers if server.name in leaking]
     plan = engines.plan_restarts(stuck, guard(monkeypatch, servers))
-    assert not any(one.restarts for one in servers)
+    assert not any(server.restarts for server in servers)
     assert "".join(fault[0] for fault in plan.faults) == foreign
     carry_out(plan)
-    assert [one.restarts for one in servers] == restarts
+    assert [server.restarts for server in servers] == restarts
 
 
 def planned(monkeypatch, servers, storage, *, has_leader, memory="") -> Plan:

@@ -64,4 +64,4 @@ def test_a_single_ephemeral_member_is_an_only_copy(storage, members, is_lost) ->
 
 def test_a_drill_does_not_reboot_the_only_copy() -> None:
     found = plan(outputs(), [MEMBER], safe=False, only_copy="namespace a")
-    assert [one.name for one in found if one.skipped] == ["reboot"]
+    assert [step.name for step in found if step.skipped] == ["reboot"]

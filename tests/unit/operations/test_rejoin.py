@@ -28,7 +28,7 @@ def recorded(server: str, purpose: str) -> dict:
 def reset(monkeypatch, ran: list[str], case: dict) -> None:
     seen, outputs = surveys() | case, OUTPUTS | case.get("outputs", {})
     answer = Answer(facts=SERVING | {"wsrep_cluster_size": case.get("size", "3")})
-    state = [recorded(name, one) for name in "ab" for one in ("images", "kept-directory", "preparation")]
+    state = [recorded(name, step) for name in "ab" for step in ("images", "kept-directory", "preparation")]
     monkeypatch.setattr(rejoin, "BLIP_SECONDS", 0)
     monkeypatch.setattr(rejoin, "_survey", lambda host: Mock(side_effect=[seen[host.name]])())
     monkeypatch.setattr(rejoin, "query", lambda *_: answer)

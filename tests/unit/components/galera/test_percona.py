@@ -16,7 +16,7 @@ def container(engine: FakeEngine, service: str) -> dict[str, Any]:
 
 
 def scripts(engine: FakeEngine) -> dict[str, list[str]]:
-    """The lines of each script that the members are given."""
+    """Return the lines of each script that the members are given."""
     text = base64.b64decode(engine[CONFIG, "galera-scripts"].plain["data"]).decode()
     parts = [part.split("\n") for part in text.split("\ncat >/opt/galera-swarm/")[1:]]
     return {lines[0].split(" ")[0]: lines[1 : lines.index(END % lines[0].split(" ")[0])] for lines in parts}

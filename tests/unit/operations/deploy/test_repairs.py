@@ -183,8 +183,11 @@ def test_a_change_by_hand_counts_while_it_differs_from_the_state(state, change, 
 @pytest.mark.parametrize(("recorded", "is_named"), [(["SELECT", "DROP"], True), (["SELECT"], False)])
 def test_a_revocation_without_a_mark_is_named(recorded, is_named) -> None:
     old, new = (
-        {"custom": True, "inputs": {"user": "app", "host": "%", "grants": [{"on": "a.*", "privileges": one}]}}
-        for one in (recorded, ["SELECT", "INSERT"])
+        {
+            "custom": True,
+            "inputs": {"user": "app", "host": "%", "grants": [{"on": "a.*", "privileges": privileges}]},
+        }
+        for privileges in (recorded, ["SELECT", "INSERT"])
     )
     found = losses({"steps": [RESET | {"oldState": old, "newState": new}]})
     assert found == ["user app@%: its undeclared privileges are revoked"] * is_named
