@@ -99,7 +99,7 @@ _rule_yield_if_unable() {
     { read -r _ serves _ <"$serves_file"; } 2>/dev/null
     read_note "$run_dir/stalled" 200
     stall_status=$result
-    if writes_wait_for_lock; then stall_status=200; fi
+    if writes_wait_for_lock && ! a_younger_one_took_over; then stall_status=200; fi
     read_note "$drain_file"
     drain=$result
     if [[ $serves == no || $serves == behind || $stall_status != 200* || $drain == leaving ]]; then
@@ -212,6 +212,17 @@ is_reserved_by() { # ADDRESSES
         fi
     done
     return "$reserved"
+}
+
+# A younger member takes the role from a writer that was silent or cut off. It gives the role back only to a member
+# that serves readers, which a locked one does not. So both would stay writers, and this one would return old rows.
+a_younger_one_took_over() {
+    local result address
+    for address in $younger; do
+        read_status_of "$address" /reserved
+        [[ $result != 409 ]] || return 0
+    done
+    return 1
 }
 
 a_younger_one_serves() {

@@ -105,6 +105,11 @@ _RULES = {
         f'{_WRITER}; echo yes >"$run_dir/locked"; note "$run_dir/stalled" "404 paused"; turn 0',
         "writer",
     ),
+    "1: it is locked, and a younger member took over while it was silent": (
+        f'{_WRITER}; echo yes >"$run_dir/locked"; note "$run_dir/stalled" "404 paused"; '
+        "fake[young/reserved]=000; turn 0; fake[young/reserved]=409; turn 1",
+        "writer reserved",
+    ),
     "1: it stops": (f'{_WRITER}; note "$drain_file" leaving; turn 0', "reserved"),
     "1: its poll is being rewritten": (f'{_WRITER}; : >"$serves_file"; turn 0', "writer"),
     "2: an older member serves": ("fake[old/]=200; turn 0", "free"),
