@@ -112,6 +112,6 @@ def test_status_reports_what_they_leave_as_a_security_problem(pair: Members) -> 
         set_up(root, EVERYTHING)
         eventually("an empty report", lambda: not suspects(), 300)
         eventually("the roles", lambda: agent.report().roles == ["held", "spare"], 300)
-        assert any("held, spare" in text.plain for text in checks.paragraphs(agent.report()))
+        assert any("held, spare" in text for text in checks.paragraphs(agent.report()))
         rows(root, "DROP ROLE held, spare")
         eventually("no role", lambda: not agent.report().roles, 300)
