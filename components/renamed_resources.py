@@ -15,7 +15,8 @@ from settings.changes import recorded
 
 _GUARDED_TYPES = re.compile(
     ":(VirtualGuest|ExistingServer|SshKey|SwarmInit|SwarmNode|Authority|RandomPassword"
-    "|Database|DatabaseUser|EtcdSeat|EtcdMember|AgentSeat)::"
+    "|Database|DatabaseUser|MemberSeat|TlsFiles|TlsDemand|EtcdSeat|EtcdMember|AgentSeat|WorkingAgent"
+    "|ServerResolver|VirtualIp|SecurityGroup|PlacementGroup)::"
 )
 
 

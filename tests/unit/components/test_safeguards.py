@@ -67,16 +67,25 @@ def test_each_provider_learns_that_its_resource_is_deployed_and_stores_nothing_o
     assert touched(engine) == {}
 
 
-@pytest.mark.parametrize("kind", ["VirtualGuest", "SwarmInit", "Authority", "RandomPassword", "Database"])
+@pytest.mark.parametrize(
+    ("kind", "changes"),
+    [
+        *((kind, {}) for kind in ("VirtualGuest", "SwarmInit", "Authority", "RandomPassword", "Database")),
+        ("TlsFiles", {}),
+        ("TlsDemand", {"database.tls.clients": "required"}),
+        ("MemberSeat", {"database.mode": "homogeneous", "etcd.enabled": True}),
+        ("WorkingAgent", {"consul.enabled": True}),
+    ],
+)
 def test_a_resource_that_was_renamed_in_the_state_is_neither_created_again_nor_deleted(
-    stacks: Stacks, kind: str
+    stacks: Stacks, kind: str, changes: dict[str, Any]
 ) -> None:
-    before = copy.copy(again(stacks, None, {}))
+    before = copy.copy(again(stacks, None, changes))
     urn = next(urn for urn in before.registered if f":{kind}::" in urn)
     before.registered = dict(before.registered)
     before.registered[f"{urn}-renamed"] = replace(before.registered.pop(urn), urn=f"{urn}-renamed")
     with pytest.raises(pulumi.RunError, match=f"pulumi state rename .*-renamed'? {urn.rpartition('::')[2]}$"):
-        again(stacks, before, {})
+        again(stacks, before, changes)
 
 
 def test_a_destroy_of_anything_passes_the_guard_first(stacks: Stacks) -> None:
