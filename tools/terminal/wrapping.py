@@ -7,7 +7,8 @@ import unicodedata
 _PIECE = re.compile(
     r"""(?: `[^`]*`                                                   # a quoted command or name
     | \d{4}-\d\d-\d\d\ \d\d:\d\d(?::\d\d)?(?:\ UTC)?                  # a time
-    | (?:(?<=:\ )|(?<=:\ \ )|^)(?:galera-swarm|docker|systemctl|apt-get)\ [a-z-]+(?![a-z:-])
+    | (?: (?:(?<=:\ )|(?<=:\ \ )|^)(?:galera-swarm|docker|systemctl|apt-get)\ [a-z-]+(?![a-z:-])
+        | \b(?:galera-swarm|docker|pulumi|rm|sudo)(?:\ [a-z-]+){0,2}\ - | \bexport\ \w+= )
         .*?(?=[,;.]\ [A-Za-z]|$)                                      # a command, to the end of its clause
     | \b(?:ALTER|CALL|CREATE|DROP|GRANT|KILL|RENAME|SELECT|SET)\ (?:`[^`]*`|(?![.,]\ [A-Z][a-z])[^;`])*;
     | \bSET\ GLOBAL\ \w+\ =\ \w+ | \bWHERE\ .*                        # SQL
