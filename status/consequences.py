@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from client.server_findings import Fault
+from providers.galera.reports import DISK_FULL
 from services.agent_common.masking import printable
 from status import balancers, checks
 from status.faults import service_faults
@@ -15,6 +16,9 @@ from status.live import NO_LEADER, MemberNow, StackNow
 from status.report import Report
 from status.services import VIEWS
 from status.view import View
+
+#: The reasons for which a member would stay down even with a quorum.
+_OWN_REASONS = (DISK_FULL, "image-too-old", "no-certificates", "volume-in-use", "volume-unwritable")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -39,6 +43,8 @@ def failures_of(report: Report, findings: Sequence[Fault]) -> Failures:
     lost = sum(member.server in servers for member in now.members)
     has_lost_quorum = 0 < lost < len(now.members) <= 2 * lost and not now.serving
     absent = [member for member in now.members if member.state != "Synced" and member.server not in servers]
+    if has_lost_quorum:
+        absent = [member for member in absent if member.reason and member.reason.code in _OWN_REASONS]
     stopped = {
         name: printable(text)
         for name, count in now.declared.services.items()
@@ -49,7 +55,7 @@ def failures_of(report: Report, findings: Sequence[Fault]) -> Failures:
     return Failures(
         servers=servers,
         has_lost_quorum=has_lost_quorum,
-        members=[] if has_lost_quorum else absent,
+        members=absent,
         services={name: text for name, text in stopped.items() if name not in displaced},
         displaced=displaced,
     )
@@ -88,7 +94,8 @@ def without(report: Report, failures: Failures) -> Report:
         kept = tuple(row for row in rows if row.server not in {*failures.servers, *stopped})
         return () if len(kept) < len(rows) and view.awaits_takeover(kept) else kept
 
-    is_blind = is_out or failures.servers or outputs.get("checks", {}).get("service") in failures.services
+    has_lost_agent = failures.servers and now.checked == checks.NOT_RUNNING
+    is_blind = is_out or has_lost_agent or outputs.get("checks", {}).get("service") in failures.services
     is_unlisted = not now.services and not (failures.servers or now.lacks_leader)
     probes = (
         p for p in now.probes if gone.isdisjoint((p.server, p.role)) and p.source not in failures.servers

@@ -54,7 +54,9 @@ def settled(stack: DeployedStack) -> Report:
     return report
 
 
-def rendered(report: Report, device: Device, *, rows: int = 0, everything: bool = False) -> str:
+def rendered(
+    report: Report, device: Device, *, rows: int = 0, everything: bool = False, is_stale: bool = False
+) -> str:
     """Return the screen as text.
 
     A pipe gets every row. A terminal gets what fits into `rows`, and a verdict.
@@ -62,7 +64,7 @@ def rendered(report: Report, device: Device, *, rows: int = 0, everything: bool 
     if not device.is_terminal:
         return "".join(f"{line}\n" for line in lay_out(screen(report), device))
     found = assess(report)
-    ending = verdict(report.stack, state(report), found.problems, len(found.warnings))
+    ending = verdict(report.stack, state(report, is_stale=is_stale), found.problems, len(found.warnings))
     if everything:
         lines = [*lay_out([*screen(report), ""], device), *fit(ending, device, device.rows - 1)]
     else:

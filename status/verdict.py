@@ -13,22 +13,26 @@ from tools.terminal.layout import Part
 
 #: The ranks at which the causes, their details and their evidence get room on a screen.
 _CAUSES, _DETAILS, _EVIDENCE = 1, 3, 7
+#: The state of a member whose database was in the cluster, and now answers no query.
+_MUTE = "primary"
+_UNREAD = ("unreachable", "no answer", "unknown", _MUTE)
 
 
-def state(report: Report) -> list[Part]:
+def state(report: Report, *, is_stale: bool = False) -> list[Part]:
     """Return how many members and servers work, and whether the database accepts writes."""
     now = report.now
     synced = sum(member.state == "Synced" for member in now.members)
     counts = f"{synced} of {len(now.members)} members Synced, {len(now.answering)} servers reachable"
-    return [Text(f"stack {report.stack}: {counts}", "bold"), writes(now)]
+    answer = _unknown("this screen is out of date") if is_stale else writes(now)
+    return [Text(f"stack {report.stack}: {counts}", "bold"), answer]
 
 
 def writes(now: StackNow) -> Text:
     """Return whether the database accepts writes. It says so only on the evidence of a member."""
     if not now.serving:
-        unknown = sum(member.state in ("unreachable", "no answer") for member in now.members)
+        unknown = sum(member.state in _UNREAD for member in now.members)
         if unknown == len(now.members):
-            return Text("It is unknown whether the database accepts writes: no member answers.", "red")
+            return _unknown("no member answers")
         return Text(
             f"The database does NOT accept writes{' on any member that answers' * bool(unknown)}.", "red"
         )
@@ -43,9 +47,15 @@ def writes(now: StackNow) -> Text:
     tried = [probe for probe in now.probes if probe.role != "reader" and probe.source not in now.silent]
     if tried and all(probe.problem for probe in tried):
         return Text("The members accept writes, but NO address that was tried leads to them.", "red")
-    if now.checked and now.checked.blind:
+    if hanging := [member.member for member in now.members if member.state in ("stalled", _MUTE)]:
+        return _unknown(f"{', '.join(hanging)} may block them")  # by flow control
+    if not now.checked or now.checked.blind:
         return Text("The database should accept writes, but no test write confirms it.", "yellow")
     return Text("The database accepts writes.", "green")
+
+
+def _unknown(why: str) -> Text:
+    return Text(f"It is unknown whether the database accepts writes: {why}.", "red")
 
 
 def verdict(

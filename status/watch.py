@@ -49,12 +49,13 @@ class _Display:
         self._is_drawing, drawn = True, None
         while (device := device_of()) != drawn:  # it may be resized meanwhile
             footer = f"{self.stale}{datetime.now():%H:%M:%S}, until Ctrl-C"
-            print(_CLEAR * device.can_redraw + frame(self.report, footer, device), flush=True)
+            text = frame(self.report, footer, device, is_stale=bool(self.stale))
+            print(_CLEAR * device.can_redraw + text, flush=True)
             drawn = device
         self._is_drawing = False
 
 
-def frame(report: Report, footer: str, device: Device) -> str:
+def frame(report: Report, footer: str, device: Device, *, is_stale: bool) -> str:
     """Return one screen, which leaves a row for the cursor.
 
     If even the verdict is too long, its end is lost.
@@ -63,7 +64,7 @@ def frame(report: Report, footer: str, device: Device) -> str:
         return f"{rendered(report, device)}\n{footer}"
     last = wrap(footer, device.columns)[:2]
     rows = device.rows - 1 - height_of(last, device.columns)
-    lines = rendered(report, device, rows=max(rows, 1)).splitlines()
+    lines = rendered(report, device, rows=max(rows, 1), is_stale=is_stale).splitlines()
     while lines and height_of(lines, device.columns) > rows:
         lines.pop()
     return "\n".join([*lines, *last])

@@ -20,6 +20,7 @@ from providers.galera.reports import Report as Reason
 from sandbox.__main__ import main as sandbox_main
 from services.checks.checks_agent.report import Blockage
 from status import watch
+from status.live import MemberNow
 from status.schema_change import SchemaChange
 from status.tables import TablesNow
 from tests.terminal import Terminal
@@ -207,6 +208,7 @@ STALL = Reason(code="stalled", text="it stalled an hour ago")
         ),
         (FakeCluster(dead=(3,), backups="late"), "accepts writes.", ["does not answer", "backup late"]),
         (FakeCluster(dead=(3,), checked={"blockage": BLOCKED}), "are blocked", ["not answer", "for 40 s"]),
+        (FakeCluster(dead=(3,), checked={"blind": "no login"}), "should accept", ["not answer", "no login"]),
         (FakeCluster(parked=(2,), voted_out=(2,)), "accepts writes.", ["parked", "galera-2 was voted out"]),
     ],
 )
@@ -219,6 +221,51 @@ def test_a_cause_stands_once_and_hides_no_other(
     assert [cause in line for cause, line in zip(causes, causes_on(terminal.screen), strict=True)].count(
         False
     ) == 0
+
+
+def change_members(monkeypatch: pytest.MonkeyPatch, numbers: tuple[int, ...], **fields: Any) -> None:
+    usual = FakeCluster._member
+
+    def member(cluster: FakeCluster, server: str, number: int) -> MemberNow:
+        return replace(usual(cluster, server, number), **(fields if number in numbers else {}))
+
+    monkeypatch.setattr(FakeCluster, "_member", member)
+
+
+@pytest.mark.parametrize(
+    ("numbers", "state", "status"),
+    [
+        ((1,), "stalled", "Primary"),
+        ((1,), "primary", ""),
+        ((1, 2, 3), "primary", ""),
+        ((1, 2, 3), "unknown", ""),
+    ],
+)
+def test_writes_are_unknown_while_a_member_hangs_or_none_can_be_read(
+    numbers: tuple[int, ...], state: str, status: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    change_members(monkeypatch, numbers, state=state, status=status)
+    FakeCluster().install(monkeypatch)
+    assert "It is unknown whether the database accepts writes" in typed("status")[1].screen
+
+
+def test_a_stack_without_cluster_checks_does_not_confirm_writes(monkeypatch: pytest.MonkeyPatch) -> None:
+    outputs = FakeCluster().outputs()
+    del outputs["checks"]
+    monkeypatch.setattr(FakeCluster, "outputs", lambda _: outputs)
+    FakeCluster().install(monkeypatch)
+    status, terminal = typed("status")
+    assert (status, "no test write confirms it" in terminal.screen) == (0, True)
+
+
+def test_a_lost_quorum_does_not_hide_the_full_disk_of_the_last_member(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    change_members(
+        monkeypatch, (1,), state="parked", reason=Reason(code="disk-full", text="its disk is full")
+    )
+    FakeCluster(dead=(2, 3)).install(monkeypatch)
+    assert "galera-1: its disk is full" in typed("status")[1].screen
 
 
 @pytest.mark.parametrize("stack", ["healthy", "dead server"])
@@ -273,6 +320,7 @@ def test_watch_fits_while_it_cannot_refresh(monkeypatch: pytest.MonkeyPatch) -> 
     _, terminal = typed("watch")
     assert len(terminal.lines) <= 24
     assert re.search("(?s)galera-3.*members Synced.*refreshing has failed", terminal.screen)
+    assert "It is unknown whether the database accepts writes" in terminal.screen
 
 
 @pytest.mark.parametrize("command", ["status", "up", "doctor", "watch"])
