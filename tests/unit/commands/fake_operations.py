@@ -107,7 +107,7 @@ def _drill(cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("patch.rolling.await_ready", "drill.access.Access"):
         monkeypatch.setattr(f"operations.{name}", Mock())
     monkeypatch.setattr("client.stack.DeployedStack.resources", lambda _: [])
-    monkeypatch.setattr("operations.last_copy.in_memory", lambda *_, **__: {})
+    monkeypatch.setattr("operations.last_copy.volatile_data", lambda *_: [])
     monkeypatch.setattr("operations.drill.plan.plan", lambda *_, **__: [Mock(skipped="")])
     monkeypatch.setattr("operations.drill.plan.warning", lambda *_: "")
     monkeypatch.setattr("operations.drill.run.drill", lambda *_: Mock(outcomes=outcomes))
