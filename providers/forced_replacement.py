@@ -27,6 +27,8 @@ from pulumi.runtime.rpc import UNKNOWN
 DEPLOYED_AS = "__deployed_as"
 #: The resources that may be created again in this run.
 _expected: set[str] = set()
+#: The resources that were read and not checked since. Their `diff` belongs to a refresh.
+_refreshing: set[str] = set()
 #: `read` notes the resource in a file, since a changed setting restarts the plugin after the refresh.
 _GONE = Path(".pulumi-home/gone")
 _THIS_RUN = f"{os.getsid(0)} {sys.argv[1:]}"  # the arguments hold the engine's port
@@ -47,6 +49,7 @@ def is_unknown(value: Any) -> bool:
 def _check(provider: Any, check: Callable[..., CheckResult], olds: Any, news: dict[str, Any]) -> CheckResult:
     inputs = dict(news)
     name = inputs.pop(DEPLOYED_AS, None)
+    _refreshing.discard(name)
     if name and olds:
         _expected.add(name)
     elif name and not provider.REPLACEABLE and not _is_expected(name):
@@ -76,6 +79,9 @@ def _requested_name() -> str:
 
 
 def _diff(provider: Any, diff: Callable[..., DiffResult], id_: str, olds: Any, news: Any) -> DiffResult:
+    if _refreshing and _requested_name() in _refreshing:
+        # A refresh compares with the last run's inputs. What was due then has been done, and is not drift.
+        news = {key: value for key, value in news.items() if key not in provider.DUE}
     result = diff(provider, id_, olds, news)
     # Pulumi makes a dependent's inputs unknown. A refresh also calls `diff`, and exempts nothing by that.
     if result.replaces and any(is_unknown(one) for one in news.values()):
@@ -85,6 +91,8 @@ def _diff(provider: Any, diff: Callable[..., DiffResult], id_: str, olds: Any, n
 
 def _read(provider: Any, read: Callable[..., ReadResult], *arguments: Any) -> ReadResult:
     result = read(provider, *arguments)
+    if provider.DUE and (name := _requested_name()):
+        _refreshing.add(name)
     if not result.id:
         with suppress(OSError):  # a refresh also works in a read-only project
             _GONE.mkdir(parents=True, exist_ok=True)

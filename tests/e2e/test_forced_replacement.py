@@ -23,6 +23,10 @@ class FakeServer(StatelessProvider):
         assert not os.environ.get("FAIL"), "out of stock"
         return CreateResult(props["of"], outs=props)
 
+class FakeReadiness(FakeServer):
+    INPUTS = ("of", "restarts")
+    DUE = ("restarts",)
+
 class FakeNode(FakeServer):
     GOES_WITH = ("of",)
 
@@ -31,7 +35,7 @@ class FakeNode(FakeServer):
 """
 PROGRAM = """
 import pulumi
-from fakes import FakeNode, FakeServer
+from fakes import FakeNode, FakeReadiness, FakeServer
 from providers.forced_replacement import DEPLOYED_AS
 from settings.deployed import deployed_resources
 
@@ -45,6 +49,7 @@ for name, provider in (("server", FakeServer()), ("node", FakeNode())):
     of = last.id
 spare = {"of": "fixed", DEPLOYED_AS: names.get("spare")}
 Thing(FakeNode(), "spare", spare, pulumi.ResourceOptions(depends_on=[last]))
+Thing(FakeReadiness(), "ready", {"of": "fixed", "restarts": True, DEPLOYED_AS: names.get("ready")})
 """
 
 
@@ -65,6 +70,8 @@ def test_only_forced_replacements_are_refused(tmp_path: Path) -> None:
 
     pulumi("stack init --no-select")
     pulumi("up -yf -c of=a")
+    pulumi("refresh --preview-only --expect-no-changes --target **::ready")  # a past restart is not drift
+    pulumi("preview --refresh --expect-no-changes --target **::ready", "1 to update")
     pulumi("up -y -c of=b")
     pulumi("up -yf -c of=c", "out of stock", fail="1")
     pulumi("up -y -c of=b")  # both were deleted, and come back as they were
