@@ -26,7 +26,7 @@ class Host:
     sharing: tuple[str, ...] = ()
 
     def target(self) -> Target:
-        """For `providers.ssh.connect`. Raises ToolError when the private key is missing."""
+        """Return the target for `providers.ssh.connect`. Raises ToolError when the private key is missing."""
         try:
             return self.login.target(ROOT)
         except AccessDeniedError as exc:
@@ -34,12 +34,12 @@ class Host:
 
     @contextmanager
     def shared(self) -> Iterator["Host"]:
-        """This server. Within the block, its `openssh` commands reuse the login of the first `run`."""
+        """Yield this server. Within the block, its `openssh` commands reuse the login of the first `run`."""
         with tempfile.TemporaryDirectory(dir="/tmp") as directory:  # a socket's path has to be short
             yield replace(self, sharing=(f"-oControlPath={directory}/socket",))
 
     def run(self, command: str, *, stdin: str, timeout_seconds: float) -> Completed:
-        """As `Session.run`, through OpenSSH. Raises SshError."""
+        """Run a command as `Session.run` does, but through OpenSSH. Raises SshError."""
         with replace(self, sharing=(*_AS_MASTER, *self.sharing)).openssh(command) as words:
             try:
                 done = subprocess.run(
@@ -53,7 +53,7 @@ class Host:
             except subprocess.TimeoutExpired as exc:
                 message = f"a command on {self.name} took longer than {timeout_seconds:.0f} s"
                 raise CommandTimedOutError(message) from exc
-        stdout, stderr = (one.decode(errors="replace") for one in (done.stdout, done.stderr))
+        stdout, stderr = (stream.decode(errors="replace") for stream in (done.stdout, done.stderr))
         if done.returncode == SSH_FAILED:
             raise UnreachableError(" ".join(stderr.split()))
         return Completed(exit_status=done.returncode, stdout=stdout, stderr=stderr)
@@ -76,26 +76,26 @@ class Host:
 
 
 def hosts(outputs: Outputs) -> dict[str, Host]:
-    """The servers by host name, in the order of the stack."""
+    """Return the servers by host name, in the order of the stack."""
     access = outputs["access"]
     return {
-        one["hostname"]: Host(
-            name=one["hostname"],
-            login=Login.from_output({"keyFile": access.get("keyFile"), **one}),
-            members=_members(one),
+        host["hostname"]: Host(
+            name=host["hostname"],
+            login=Login.from_output({"keyFile": access.get("keyFile"), **host}),
+            members=_members(host),
         )
-        for one in access["hosts"]
+        for host in access["hosts"]
     }
 
 
 def targets(outputs: Outputs) -> dict[str, Target]:
-    """The SSH target of each server, by host name."""
+    """Return the SSH target of each server, by host name."""
     return {name: host.target() for name, host in hosts(outputs).items()}
 
 
 def _members(host: AccessHost) -> dict[str, str]:
     if "members" in host:
-        return {one["member"]: one["service"] for one in host["members"]}
+        return {member["member"]: member["service"] for member in host["members"]}
     # The first release exported one member for each server.
     member = host.get("member")
     return {member: member} if member else {}
