@@ -29,7 +29,7 @@ def _drill(options: Namespace) -> int:
     access = Access(outputs, outputs["databaseRootPassword"])
     environments = member_environments(stack.resources())
     # The plan itself keeps a copy of the members' data.
-    records = [one for one in volatile_data(stack, outputs) if one.kind == "aerospike"]
+    records = [volatile for volatile in volatile_data(stack, outputs) if volatile.kind == "aerospike"]
     only_copy = max(judge_restart(records, [server["hostname"]]).lost for server in outputs["servers"])
     steps = plan(
         outputs, environments, safe=options.safe, logs_commits=access.logs_commits(), only_copy=only_copy
