@@ -56,7 +56,7 @@ _MISLEADING = (
 
 
 def engine_environment() -> dict[str, str]:
-    """The variables that every Pulumi command needs, without a backend."""
+    """Return the variables that every Pulumi command needs, without a backend."""
     # Without a real `ssh`, ours would hide from setup that it is missing.
     ours = [BIN, VENV / "bin", *[_SSH_WRAPPER] * bool(shutil.which("ssh"))]
     path = os.pathsep.join([*map(str, ours), os.environ.get("PATH", os.defpath)])
@@ -76,13 +76,13 @@ def engine_environment() -> dict[str, str]:
 
 
 def go_caches() -> dict[str, str]:
-    """Go's module and build caches: in the checkout, unless the environment names others."""
+    """Return Go's module and build caches: in the checkout, unless the environment names others."""
     places = {"GOMODCACHE": GO_CACHES / "modules", "GOCACHE": GO_CACHES / "build"}
     return {name: os.environ.get(name) or str(place) for name, place in places.items()}
 
 
 def stack_environment(stack: str, config_file: Path | None = None) -> dict[str, str]:
-    """This process's environment, changed so that Pulumi commands work on `stack`."""
+    """Return this process's environment, changed so that Pulumi commands work on `stack`."""
     # The sandbox builds images with Go.
     environment = {**os.environ, **engine_environment(), **go_caches()}
     environment.pop("PYTHONHOME", None)
@@ -106,12 +106,15 @@ def _use_passphrase(environment: dict[str, str], file: Path) -> None:
 
 
 def stack_passphrase_file(stack: str) -> Path:
-    """Where `recover-state` puts the passphrase of one stack. The project's other stacks keep theirs."""
+    """Return where `recover-state` puts the passphrase of one stack.
+
+    The project's other stacks keep theirs.
+    """
     return PASSPHRASE_FILE.parent / stack.rpartition("/")[2] / "passphrase"
 
 
 def passphrase_of(environment: Mapping[str, str]) -> str:
-    """The passphrase that Pulumi would use; empty without one."""
+    """Return the passphrase that Pulumi would use; empty without one."""
     file = environment.get("PULUMI_CONFIG_PASSPHRASE_FILE")
     return environment.get("PULUMI_CONFIG_PASSPHRASE") or (
         Path(file).read_text("utf-8").strip() if file else ""
@@ -119,18 +122,18 @@ def passphrase_of(environment: Mapping[str, str]) -> str:
 
 
 def backend_in_use(environment: Mapping[str, str]) -> str:
-    """The URL of the backend in an environment of `stack_environment`."""
+    """Return the URL of the backend in an environment of `stack_environment`."""
     return environment.get("PULUMI_BACKEND_URL") or _login() or "https://api.pulumi.com"
 
 
 def for_the_engine(environment: Mapping[str, str]) -> dict[str, str]:
-    """The environment without the variables that would mislead Pulumi's plugins."""
+    """Return the environment without the variables that would mislead Pulumi's plugins."""
     kept = {"SSH_AUTH_SOCK"} if agent_answers(environment) else set()
     return {name: value for name, value in environment.items() if name not in _MISLEADING or name in kept}
 
 
 def agent_answers(environment: Mapping[str, str]) -> bool:
-    """Whether an SSH agent listens where the environment says."""
+    """Return whether an SSH agent listens where the environment says."""
     if not environment.get("SSH_AUTH_SOCK"):
         return False
     with socket.socket(socket.AF_UNIX) as agent:
@@ -143,7 +146,7 @@ def agent_answers(environment: Mapping[str, str]) -> bool:
 
 
 def for_the_sandbox(environment: Mapping[str, str]) -> dict[str, str]:
-    """An environment in which `docker` finds this machine's own daemon.
+    """Return an environment in which `docker` finds this machine's own daemon.
 
     The user's variables are kept if they are usable: certificates are useless on a Unix socket, and a context
     may have been deleted.
@@ -179,7 +182,7 @@ def _leave_the_engines_log_off() -> None:
 
 
 def backend_url(stack: str, config_file: Path | None = None) -> str | None:
-    """The backend's URL for a stack; none where the user's login decides."""
+    """Return the backend's URL for a stack; none where the user's login decides."""
     override = os.environ.get(OVERRIDE, "")
     if override == "file":
         return checkout_backend()
@@ -191,7 +194,7 @@ def backend_url(stack: str, config_file: Path | None = None) -> str | None:
 
 
 def checkout_backend() -> str:
-    """The URL of the state inside the checkout.
+    """Return the URL of the state inside the checkout.
 
     Without `metadata=skip`, Pulumi keeps an `.attrs` file beside each state file and rewrites it in place.
     The program, which reads its own stack's outputs, can then find it empty ("failed to load checkpoint:
@@ -201,7 +204,9 @@ def checkout_backend() -> str:
 
 
 def is_local(stack: str, config_file: Path | None = None) -> bool:
-    """Whether the stack's cloud is this machine's sandbox, that is, its endpoint is a loopback address."""
+    """Return whether the stack's cloud is this machine's sandbox, that is, its endpoint is a loopback
+    address.
+    """
     file = config_file or stack_config(stack)
     if not file.exists() or not find_spec("yaml"):  # `tools/env` and `setup --check` answer before setup
         return stack == DEV_STACK and not IS_OWN_PROGRAM
@@ -218,14 +223,17 @@ def is_local(stack: str, config_file: Path | None = None) -> bool:
 
 
 def program_lists_servers(stack: str) -> bool:
-    """Whether the servers come from `load(existing=…)`, because the stack file has no cloud and no list."""
+    """Return whether the servers come from `load(existing=…)`, because the stack file has no cloud and no
+    list.
+    """
     file = stack_config(stack)
     return IS_OWN_PROGRAM and not endpoint_of(file) and not lists_servers(file)
 
 
 def passphrase_file() -> Path:
-    """The passphrase file of the checkout's backend, created on first use and readable only by its owner.
-    Without it, the checkout's stacks cannot be decrypted."""
+    """Return the passphrase file of the checkout's backend, created on first use and readable only by its
+    owner. Without it, the checkout's stacks cannot be decrypted.
+    """
     if not PASSPHRASE_FILE.exists():
         PASSPHRASE_FILE.parent.mkdir(mode=0o700, exist_ok=True)
         unfinished = PASSPHRASE_FILE.with_suffix(f".{os.getpid()}")
@@ -251,7 +259,7 @@ def _user_home() -> Path:
 
 
 def logged_in() -> bool:
-    """Whether the user has chosen a backend."""
+    """Return whether the user has chosen a backend."""
     return bool(os.environ.get("PULUMI_BACKEND_URL") or os.environ.get("PULUMI_ACCESS_TOKEN") or _login())
 
 
