@@ -33,26 +33,32 @@ _LEADERLESS = ("does not have a leader", "code = Unavailable", "code = DeadlineE
 
 
 def find_id(resource: Mapping[str, Any], provider_inputs: Mapping[str, Any]) -> str | None:
-    """The ID of the object that a pending create made. None if it belongs to another provider, has no name or
-    does not exist, or if the daemon does not answer; the create then runs again."""
+    """Return the ID of the object that a pending create made.
+
+    None if it belongs to another provider, has no name or does not exist, or if the daemon does not answer;
+    the create then runs again.
+    """
     done = _inspected(resource, (resource.get("inputs") or {}).get("name"), provider_inputs)
     return done.stdout.strip() or None if done and done.returncode == 0 else None
 
 
 def is_gone(resource: Mapping[str, Any], provider_inputs: Mapping[str, Any]) -> bool:
-    """Whether the daemon that held a Docker provider's object answers, and no longer has it."""
+    """Return whether the daemon that held a Docker provider's object answers, and no longer has it."""
     done = _inspected(resource, resource.get("id"), provider_inputs)
     return done is not None and done.returncode == _NO_SUCH_STATUS and bool(_NO_SUCH.search(done.stderr))
 
 
 def has_no_leader(provider_inputs: Mapping[str, Any]) -> bool:
-    """Whether the provider's daemon answers, and reports that the swarm has no leader."""
+    """Return whether the provider's daemon answers, and reports that the swarm has no leader."""
     done = _run(inspect_command(("node", "ls", "--quiet"), provider_inputs))
     return done is not None and any(words in done.stderr for words in _LEADERLESS)
 
 
 def services_of(provider_inputs: Mapping[str, Any]) -> list[dict[str, Any]] | None:
-    """All services of the provider's swarm, as `docker service inspect` prints them; None if that fails."""
+    """Return all services of the provider's swarm, as `docker service inspect` prints them.
+
+    The result is None if that fails.
+    """
     done = _run(inspect_command(("service", "ls", "--quiet"), provider_inputs))
     if done and done.returncode == 0 and (ids := done.stdout.split()):
         done = _run(inspect_command(("service", "inspect", *ids), provider_inputs))
@@ -84,8 +90,9 @@ def _run(command: list[str]) -> subprocess.CompletedProcess[str] | None:
 
 
 def inspect_command(words: tuple[str, ...], provider_inputs: Mapping[str, Any]) -> list[str]:
-    """The command line that queries the provider's daemon: over SSH with the provider's own options if its
-    host is `ssh://`, else with this machine's client."""
+    """Return the command line that queries the provider's daemon: over SSH with the provider's own options if
+    its host is `ssh://`, else with this machine's client.
+    """
     host = str(provider_inputs.get("host") or "")
     address = urlsplit(host)
     if address.scheme != "ssh":

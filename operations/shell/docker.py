@@ -41,7 +41,7 @@ def run_docker(stack: DeployedStack, words: Sequence[str]) -> int:
     outputs = stack.outputs(show_secrets=reads_compose)
     secrets = secrets_of(outputs) if reads_compose else []
     environment = {name: value for name, value in os.environ.items() if name not in _REDIRECTING}
-    environment |= {one.variable: one.name for one in secrets}
+    environment |= {secret.variable: secret.name for secret in secrets}
     with _manager(outputs) as manager:
         if not _DEPLOYING.isdisjoint(pairwise(words)):
             warn_of_compose_files(words, environment, stack, manager, [*hosts(outputs)])
@@ -53,7 +53,7 @@ def run_docker(stack: DeployedStack, words: Sequence[str]) -> int:
 
 @contextmanager
 def _manager(outputs: Outputs) -> Iterator[Host]:
-    """The first manager that reaches the swarm's leader."""
+    """Yield the first manager that reaches the swarm's leader."""
     servers = hosts(outputs)
     for name in outputs["swarm"]["managers"]:
         with servers[name].shared() as host:

@@ -12,7 +12,7 @@ from operations.errors import OperationError
 def run_ssh(outputs: Outputs, name: str, words: Sequence[str]) -> int:
     """Returns the exit status of `ssh`. The server's bash interprets the joined words."""
     servers = hosts(outputs)
-    host = servers.get(name) or next((one for one in servers.values() if name in one.members), None)
+    host = servers.get(name) or next((server for server in servers.values() if name in server.members), None)
     if host is None:
         message = f"the stack has no server {name}; its servers are {', '.join(servers)}"
         raise OperationError(message)
@@ -21,5 +21,5 @@ def run_ssh(outputs: Outputs, name: str, words: Sequence[str]) -> int:
 
 
 def is_interactive() -> bool:
-    """Whether a person types and reads. A remote terminal would corrupt data in a pipe."""
+    """Return whether a person types and reads. A remote terminal would corrupt data in a pipe."""
     return sys.stdin.isatty() and sys.stdout.isatty()
