@@ -18,28 +18,35 @@ _HOST_KEY = "pulumi-python:dynamic/ssh:HostKey"
 
 
 def stack_outputs(deployment: Mapping[str, Any]) -> Mapping[str, Any]:
-    """The outputs of the last complete run; secrets stay encrypted."""
+    """Return the outputs of the last complete run; secrets stay encrypted."""
     resources = deployment.get("resources") or ()
-    return next((one.get("outputs") or {} for one in resources if one["type"] == "pulumi:pulumi:Stack"), {})
+    return next(
+        (
+            resource.get("outputs") or {}
+            for resource in resources
+            if resource["type"] == "pulumi:pulumi:Stack"
+        ),
+        {},
+    )
 
 
 def servers_of(deployment: Mapping[str, Any]) -> list[Server]:
-    """The servers, read from the resources, since the outputs lack what an interrupted run has done."""
+    """Return the servers, from the resources, since the outputs lack what an interrupted run has done."""
     key_file = (stack_outputs(deployment).get("access") or {}).get("keyFile")
     found, owner = list[Server](), ""
-    for one in deployment.get("resources") or ():
-        outputs = one.get("outputs") or {}
-        if one.get("delete") or one.get("pendingReplacement"):
+    for resource in deployment.get("resources") or ():
+        outputs = resource.get("outputs") or {}
+        if resource.get("delete") or resource.get("pendingReplacement"):
             continue
-        if one["type"] in (_GUEST, EXISTING):
+        if resource["type"] in (_GUEST, EXISTING):
             owner = (outputs.get("mark") or outputs.get("stack", "")).rpartition(":")[2]
-        if one["type"] == EXISTING and "record" in outputs:
+        if resource["type"] == EXISTING and "record" in outputs:
             found.append({"hostname": outputs["name"], **outputs["record"]["login"]})
-        elif one["type"] == _HOST_KEY:
-            name = one["urn"].rpartition("::")[2].removesuffix("-host-key")
+        elif resource["type"] == _HOST_KEY:
+            name = resource["urn"].rpartition("::")[2].removesuffix("-host-key")
             login = {"address": outputs["host"], "hostKey": outputs["host_key"], "keyFile": key_file}
-            found.append({"hostname": name, "guestId": one.get("id"), **login})
-    return [{**one, "owner": owner} for one in found]
+            found.append({"hostname": name, "guestId": resource.get("id"), **login})
+    return [{**server, "owner": owner} for server in found]
 
 
 def ssh_command(
@@ -53,7 +60,11 @@ def ssh_command(
 
     def overrides(hop: Login) -> list[str]:
         first_contact = () if hop.host_key else ("StrictHostKeyChecking=no", "KnownHostsCommand=none")
-        return ["ConnectTimeout=8", *first_contact, *(identity_option(one, root) for one in other_keys or ())]
+        return [
+            "ConnectTimeout=8",
+            *first_contact,
+            *(identity_option(key_file, root) for key_file in other_keys or ()),
+        ]
 
     *user, address = login.destination
     ssh = ["ssh", *login.openssh_options(root, overrides), *user, "-T", "--", address]

@@ -37,11 +37,11 @@ class Completed:
 
     @property
     def ok(self) -> bool:
-        """Whether the exit status is 0."""
+        """Return whether the exit status is 0."""
         return self.exit_status == 0
 
     def reason(self) -> str:
-        """The exit status and the last 300 characters of the output, on one line."""
+        """Return the exit status and the last 300 characters of the output, on one line."""
         output = " ".join((self.stderr.strip() or self.stdout.strip()).split())
         return f"exit status {self.exit_status}" + (f": {output[-300:]}" if output else "")
 
@@ -60,11 +60,11 @@ class Session:
 
     @property
     def is_open(self) -> bool:
-        """False once the connection is known to be closed or broken."""
+        """Return False once the connection is known to be closed or broken."""
         return self._transport.is_active()
 
     def without_sudo(self) -> "Session":
-        """The same connection, for commands of the user who logged in."""
+        """Return the same connection, for commands of the user who logged in."""
         return Session(self._transport, self.name)
 
     def run(
@@ -95,7 +95,7 @@ class Session:
     def must(
         self, command: str, *, doing: str, stdin: str | None = None, timeout_seconds: float = 60.0
     ) -> str:
-        """The standard output of a command that has to succeed.
+        """Return the standard output of a command that has to succeed.
 
         Raises CommandFailedError with "<doing> on <server> failed: <reason>" otherwise.
         """
@@ -106,7 +106,7 @@ class Session:
         return done.stdout
 
     def open_channel(self, host: str, port: int, seconds: float | None = None) -> "paramiko.Channel":
-        """A byte stream to an address as seen from the server, such as 127.0.0.1:3306.
+        """Return a byte stream to an address as seen from the server, such as 127.0.0.1:3306.
 
         Raises UnreachableError if nothing listens there or the server's sshd forbids TCP forwarding, and
         ConnectionLostError if the session is gone or the connection times out.
@@ -162,7 +162,7 @@ class Session:
         self._transport.close()
 
     def open_command(self, command: str) -> "paramiko.Channel":
-        """A byte stream to a command's stdin and stdout. Raises SshError."""
+        """Return a byte stream to a command's stdin and stdout. Raises SshError."""
         return self._start(command, _START_SECONDS)[0]
 
     def greeting(self) -> str:

@@ -42,12 +42,12 @@ class TunnelRefusedError(SshError):
 
 
 def socket_path(identity: str) -> str:
-    """The shared connection's socket, relative to the project."""
+    """Return the shared connection's socket, relative to the project."""
     return f".pulumi-home/tunnels/{zlib.crc32(identity.encode()):08x}"
 
 
 def open_tunnel(command: Sequence[str]) -> socket.socket:
-    """A socket connected to the server's sshd. Raises OSError or TunnelRefusedError."""
+    """Return a socket connected to the server's sshd. Raises OSError or TunnelRefusedError."""
     ours, theirs = socket.socketpair()
     with tempfile.TemporaryFile() as errors:
         with theirs:  # in a session of its own: after Ctrl-C, Pulumi finishes its steps
@@ -68,7 +68,10 @@ def open_tunnel(command: Sequence[str]) -> socket.socket:
 
 
 def open_now(path: str, root: Path) -> str | None:
-    """`Login.tunnel` of the server whose shared connection is still open at `path`. It opens no other."""
+    """Return `Login.tunnel` of the server whose shared connection is still open at `path`.
+
+    It opens no other.
+    """
     ssh = ["ssh", "-F/dev/null", "-oProxyCommand=false", "-S", path, "server"]
     command = through_openssh(ssh, "echo $SSH_CONNECTION")
     with suppress(OSError, subprocess.SubprocessError, ValueError):
@@ -82,7 +85,7 @@ def open_now(path: str, root: Path) -> str | None:
 
 @cache
 def local_port(command: tuple[str, ...], name: str) -> int:
-    """A loopback port that leads into the tunnel until this process ends, for the command plugin.
+    """Return a loopback port that leads into the tunnel until this process ends, for the command plugin.
 
     The state records the port, so `name` has the same one on every workstation where that is free.
     """

@@ -95,7 +95,7 @@ class SwarmInitProvider(StatelessProvider):
         return UpdateResult(outs=outs | _rejoin(_news, _id))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Gone only if every server answers and none of them has the swarm."""
+        """Report the swarm as gone only if every server answers and none of them has the swarm."""
         managers = [props["ssh"], *_others(props)]
         try:
             with any_manager(managers, patience_seconds=1.0, swarm_id=id_) as (manager, _):
