@@ -57,7 +57,7 @@ class RestartWatch:
 
     def guard(self, action: str = "", remedy: str = _REVERT) -> None:
         """Raises RunError unless the services can restart one at a time."""
-        for server in sorted({server for one in self.data for server in one.servers}):
+        for server in sorted({server for volatile in self.data for server in volatile.servers}):
             if (verdict := judge_restart(self.data, [server])).lost:
                 _obey(verdict, action or f"restarts {self.subject}", remedy)
                 return

@@ -35,7 +35,7 @@ def connection_to(
     user: pulumi.Input[str] = "root",
     port: pulumi.Input[float] = 22,
 ) -> remote.ConnectionArgs:
-    """The SSH connection to a host.
+    """Return the SSH connection to a host.
 
     Only the key is marked secret: a connection that is secret as a whole makes Pulumi plan replacements.
     """
@@ -264,7 +264,9 @@ def _facts(args: HostArgs) -> pulumi.Output[HostFacts]:
 
 
 def _shell(purpose: str, *arguments: str) -> str:
-    """The remote command line, as the plugin's error messages show it: bash as root, its script on stdin."""
+    """Return the remote command line, as the plugin's error messages show it: bash as root, its script on
+    stdin.
+    """
     words = " ".join(shlex.quote(word) for word in ("bash", "-s", "--", *arguments))
     command = f': galera-swarm {purpose}; [ "$(id -u)" -eq 0 ] || exec sudo -n {words}; exec {words}'
     return command_line(command, marks=False)

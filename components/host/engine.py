@@ -16,7 +16,7 @@ _MEMBER_SECONDS = 1500
 
 
 def engine_control(plan: EnginePlan) -> Part:
-    """The functions that other parts use to look at the engine, to start and to stop it."""
+    """Return the functions that other parts use to inspect, start and stop the engine."""
     return Part(
         values={
             "data_root": DATA_ROOT,
@@ -60,7 +60,10 @@ def reset_script(hostname: str, root: str, *, stores: bool, disk: bool) -> str:
 
 
 def stop_program(plan: HostPlan) -> str:
-    """The program that gives containers time to stop. On an existing server it stops only swarm tasks."""
+    """Return the program that gives containers time to stop.
+
+    On an existing server it stops only swarm tasks.
+    """
     values: dict[str, str | int] = {
         "state": STATE_DIR,
         "seconds": plan.engine.shutdown_timeout,

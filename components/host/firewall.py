@@ -49,7 +49,7 @@ def firewall(plan: FirewallPlan, facts: HostFacts, existing: ExistingPlan | None
 
 
 def firewall_program(plan: FirewallPlan, facts: HostFacts, existing: ExistingPlan | None = None) -> str:
-    """The firewall script of one server. With the firewall off, it removes the rules of earlier runs.
+    """Return the firewall script of one server. With the firewall off, it removes the rules of earlier runs.
 
     Raises RunError if the trusted networks do not include the server's own.
     """
@@ -104,7 +104,10 @@ def _own_ports_only(plan: FirewallPlan, facts: HostFacts, existing: ExistingPlan
 
 
 def _closed_addresses(plan: FirewallPlan, facts: HostFacts) -> tuple[str, str]:
-    """The public and the private address whose interfaces are filtered; empty for one that stays open."""
+    """Return the public and the private address whose interfaces are filtered.
+
+    The result is empty for one that stays open.
+    """
     public = facts.public_ip if plan.enabled and facts.public_ip else ""
     private = facts.private_ip if plan.enabled and plan.restrict_private else ""
     return public, private

@@ -122,7 +122,7 @@ class Dialer:
 
         Raises ContactError or HostKeyChangedError.
         """
-        ordered = sorted(key_files, key=lambda one: before is None or one != before.key_file)
+        ordered = sorted(key_files, key=lambda path: before is None or path != before.key_file)
         for key_file in ordered:
             tried = replace(login, key_file=key_file)
             try:
@@ -187,9 +187,9 @@ def _has_passphrase(file: str) -> bool:
     return os.access(path, os.R_OK) and needs_agent(path.read_text(errors="replace"))
 
 
-def is_same_address(one: Login, other: Login) -> bool:
-    """Whether both lead to the same SSH daemon, whoever logs in and through whichever jump host."""
-    return (one.address.lower(), one.port) == (other.address.lower(), other.port)
+def is_same_address(login: Login, other: Login) -> bool:
+    """Return whether both lead to the same SSH daemon, whoever logs in and through whichever jump host."""
+    return (login.address.lower(), login.port) == (other.address.lower(), other.port)
 
 
 def examine(name: str, login: Login, session: Session, script: str) -> Contact:
@@ -241,5 +241,5 @@ def _forwards(session: Session, ssh_port: int) -> bool:
 
 
 def recorded_login(record: Mapping[str, Any] | None) -> Login | None:
-    """How the last deployment logged in."""
+    """Return how the last deployment logged in."""
     return Login.from_output(record["login"]) if record else None

@@ -24,7 +24,10 @@ DISK_LIMIT, DISK_WARNING = 3 * 1024, 10 * 1024
 
 
 def system(server: Contact, *, is_new: bool) -> Iterator[Finding]:
-    """Operating system, tools, SSH forwarding and clock. Deployed servers' clocks only have to agree."""
+    """Check the operating system, tools, SSH forwarding and clock.
+
+    Deployed servers' clocks only have to agree.
+    """
     name, facts = server.name, server.facts
     if facts.one("family") not in ("debian", "redhat"):
         yield Finding(
@@ -46,8 +49,8 @@ def system(server: Contact, *, is_new: bool) -> Iterator[Finding]:
 
 
 def memory(server: Contact, pool_mb: int, settings: Settings, *, is_new: bool) -> Iterator[Finding]:
-    """The server has enough memory for its members."""
-    members = sum(one.server.name == server.name for one in settings.members)
+    """Check that the server has enough memory for its members."""
+    members = sum(member.server.name == server.name for member in settings.members)
     needed = members * (settings.database.memory_mb or pool_mb + MEMBER_MB)
     total, available = server.facts.number("memory"), server.facts.number("available")
     fix = "lower database.bufferPoolMb (and database.memoryMb, if set), or use a larger server"
@@ -60,7 +63,7 @@ def memory(server: Contact, pool_mb: int, settings: Settings, *, is_new: bool) -
 
 
 def _free_space(server: Contact, *, gets_disk: bool) -> Iterator[Finding]:
-    """Docker's data directory has free space, and so has containerd's, which is never on a data disk."""
+    """Check the free space for Docker's data and for containerd's, which is never on a data disk."""
     facts = server.facts
     places = {} if gets_disk else {"Docker's data": facts.number("free")}
     if facts.one("free-for-containerd") and "containerd.snapshotter" in str(facts.info.get("DriverStatus")):
@@ -72,7 +75,7 @@ def _free_space(server: Contact, *, gets_disk: bool) -> Iterator[Finding]:
 
 
 def data_disk(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
-    """The named disk is empty or ours, and hides nothing once it is mounted."""
+    """Check that the named disk is empty or ours, and hides nothing once it is mounted."""
     name, facts, device = server.name, server.facts, plan.device
     found = facts.one("disk")
     gets_disk = plan.filesystem != "none" and found != "mounted"
@@ -126,7 +129,10 @@ def locked_disk(server: Contact) -> Finding | None:
 
 
 def unmounted(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
-    """A new server's data would not go to an empty mount point. A data disk replaces its line in fstab."""
+    """Report if a new server's data would not go to an empty mount point.
+
+    A data disk replaces its line in fstab.
+    """
     for path in server.facts.all("unmounted"):
         if path != DATA_ROOT or plan.filesystem == "none":
             problem = f"{path} is in /etc/fstab but not mounted, so Docker would write to the disk below"
@@ -141,7 +147,7 @@ def unguarded(server: Contact) -> Iterator[Finding]:
 
 
 def ports(server: Contact, wanted: Sequence[OpenPort]) -> Iterator[Finding]:
-    """No other program listens on the ports that the stack is about to open."""
+    """Check that no other program listens on the ports that the stack is about to open."""
     in_swarm = _swarm_state(server) != "inactive"
     for port in wanted:
         user = server.facts.user_of(port.number, port.protocol)
@@ -151,7 +157,7 @@ def ports(server: Contact, wanted: Sequence[OpenPort]) -> Iterator[Finding]:
 
 
 def ownership(server: Contact, stack: str) -> Iterator[Finding]:
-    """A new server belongs to no other stack and to no swarm."""
+    """Check that a new server belongs to no other stack and to no swarm."""
     claim = server.facts.claim
     release = f"if that stack no longer exists, run `sudo {UNINSTALL}` there"
     if claim and (claim.get("stack"), claim.get("name")) != (stack, server.name):
@@ -168,7 +174,7 @@ def ownership(server: Contact, stack: str) -> Iterator[Finding]:
 
 
 def routes(server: Contact, settings: Settings) -> Iterator[Finding]:
-    """The swarm's subnets overlap none of the server's addresses and routes."""
+    """Check that the swarm's subnets overlap none of the server's addresses and routes."""
     ours = {"network.subnet": settings.network.subnet, "swarm.addressPool": settings.swarm.address_pool}
     for line in server.facts.all("route"):
         if not line[0].isdigit():
@@ -184,11 +190,11 @@ def routes(server: Contact, settings: Settings) -> Iterator[Finding]:
 
 
 def public_by_default(server: Contact, chosen: str, settings: Settings) -> Iterator[Finding]:
-    """Without privateIp, a new server takes no public address while it has a private one.
+    """Check that a new server without privateIp takes no public address while it has a private one.
 
     A stack that runs on public addresses goes on so.
     """
-    private = [one.ip for one in server.facts.addresses if not ip_address(one.ip).is_global]
+    private = [address.ip for address in server.facts.addresses if not ip_address(address.ip).is_global]
     is_usual = any(ip_address(record["privateIp"]).is_global for record in settings.records.values())
     if chosen and ip_address(chosen).is_global and private and not is_usual:
         problem = (
@@ -199,7 +205,7 @@ def public_by_default(server: Contact, chosen: str, settings: Settings) -> Itera
 
 
 def suitability(server: Contact, private_ip: str, settings: Settings) -> Iterator[Finding]:
-    """A new server meets the requirements that follow from the stack's settings."""
+    """Check that a new server meets the requirements that follow from the stack's settings."""
     name, facts = server.name, server.facts
     if settings.database.mode == "homogeneous" and facts.one("hostname") != name:
         problem = f"mode homogeneous names members after the host name, which is {facts.one('hostname')}"
@@ -228,7 +234,7 @@ def suitability(server: Contact, private_ip: str, settings: Settings) -> Iterato
 
 
 def unchanged(server: Contact, record: Mapping[str, Any], disk: DiskPlan) -> Iterator[Finding]:
-    """Settings that cannot change on a prepared server are unchanged."""
+    """Check that settings that cannot change on a prepared server are unchanged."""
     was = record.get("dataDisk")
     if server.facts.one("prepared") and bool(was) != (disk.filesystem != "none"):
         fix = f"set dataDisk back to {was}" if was else "remove dataDisk again"
