@@ -62,8 +62,9 @@ def judge_restart(
     unchecked: the kinds whose other copies the caller does not wait for, so that none of them counts.
     """
     lost = (
-        one.name
-        for one in data
-        if len(one.servers & {*servers}) >= (1 if one.kind in unchecked else max(1, one.copies))
+        volatile.name
+        for volatile in data
+        if len(volatile.servers & {*servers})
+        >= (1 if volatile.kind in unchecked else max(1, volatile.copies))
     )
     return Verdict(" and ".join(dict.fromkeys(lost)))

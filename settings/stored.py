@@ -33,32 +33,38 @@ class State:
         self.resources = resources
 
     def all(self, type_: str) -> dict[str, Mapping[str, Any]]:
-        """The outputs of each resource whose type ends like this."""
-        found = (one for one in self.resources if one["type"].endswith(type_))
-        return {one["urn"].rpartition("::")[2]: one["outputs"] for one in found}
+        """Return the outputs of each resource whose type ends like this."""
+        found = (resource for resource in self.resources if resource["type"].endswith(type_))
+        return {resource["urn"].rpartition("::")[2]: resource["outputs"] for resource in found}
 
     def container(self, service: str) -> Mapping[str, Any]:
-        """A service's container spec; empty if it is not deployed."""
+        """Return a service's container spec; empty if it is not deployed."""
         return (self.all(_SERVICE).get(service, {}).get("taskSpec") or {}).get("containerSpec") or {}
 
     def file(self, name: str) -> str:
-        """The content of a Docker config or secret."""
+        """Return the content of a Docker config or secret."""
         outputs = (self.all(":Secret") | self.all(":ServiceConfig")).get(name, {})
         return base64.b64decode(outputs.get("data") or "").decode()
 
     def is_unused(self, secret: str, service: str) -> bool:
-        """Whether a run stopped after it had replaced a Docker secret, and before it updated the service."""
+        """Return whether a run stopped after it had replaced a Docker secret, and before it updated the
+        service.
+        """
         name = self.all(":Secret").get(secret, {}).get("name")
-        mounted = [one.get("secretName") for one in self.container(service).get("secrets") or ()]
+        mounted = [entry.get("secretName") for entry in self.container(service).get("secrets") or ()]
         return bool(name and mounted) and name not in mounted
 
     def spec_digest(self, service: str) -> str | None:
-        """The digest of a service's deployed spec. Release 0.1.0 has it only in the readiness checks."""
+        """Return the digest of a service's deployed spec.
+
+        Release 0.1.0 has it only in the readiness checks.
+        """
         if revisions := self.all(":Revisions").get(f"{service}-revisions"):
             return str(revisions["now"]["spec"])
         checks = (self.all(":SyncedMember") | self.all(":JoinedNode")).values()
         return next(
-            (one["triggers"][1] for one in checks if service == one.get("service", one.get("node"))), None
+            (check["triggers"][1] for check in checks if service == check.get("service", check.get("node"))),
+            None,
         )
 
     def restart_key(self, server: str) -> str:
@@ -67,13 +73,16 @@ class State:
 
     @property
     def switched_off(self) -> dict[str, Facts]:
-        """The last facts of the sections that were off in the last complete deployment."""
+        """Return the last facts of the sections that were off in the last complete deployment."""
         record = next(iter(self.all(changes.RECORD).values()), {})
         return dict(json.loads(record.get("switchedOff") or "{}"))
 
     @property
     def running(self) -> dict[str, Facts]:
-        """The facts of each section that may hold data. A service that never became ready holds none."""
+        """Return the facts of each section that may hold data.
+
+        A service that never became ready holds none.
+        """
         readers = {
             "database": (self.all(":ClusterBirth"), _database),
             "etcd": (self.all(":EtcdMember"), lambda _: {}),
@@ -87,12 +96,12 @@ class State:
         return {section: read(self) for section, (is_there, read) in readers.items() if is_there}
 
     def last(self, section: str) -> Facts:
-        """A section's facts when it last ran; empty if it never did."""
+        """Return a section's facts when it last ran; empty if it never did."""
         return (self.switched_off | self.running).get(section, {})
 
 
 def wanted(settings: Settings) -> dict[str, Facts]:
-    """The facts of each enabled section, in the form of `State.running`."""
+    """Return the facts of each enabled section, in the form of `State.running`."""
     database, site, store = settings.database, settings.wordpress, settings.backup.to
     monitoring, uploads, first = settings.monitoring, site.uploads, settings.servers[0].name
     places = {
@@ -114,7 +123,10 @@ def wanted(settings: Settings) -> dict[str, Facts]:
         "consul": {"images": [settings.consul.image.partition("@")[0]]},
         "aerospike": {
             "clusterName": settings.aerospike.cluster_name,
-            "namespaces": {one.name: one.model_dump(by_alias=True, exclude={"name"}) for one in namespaces},
+            "namespaces": {
+                namespace.name: namespace.model_dump(by_alias=True, exclude={"name"})
+                for namespace in namespaces
+            },
         },
         "wordpress": {
             "database": site.database,
@@ -132,7 +144,7 @@ def wanted(settings: Settings) -> dict[str, Facts]:
 
 
 def _place(text: str) -> str:
-    """A path or URL without the slashes that make no difference."""
+    """Return a path or URL without the slashes that make no difference."""
     return re.sub("(?<!:)/+", "/", text).strip("/")
 
 
@@ -143,17 +155,19 @@ def _database(state: State) -> Facts:
         "storage": environment.get("GALERA_STORAGE", "persistent"),
         "members": sum(name.endswith("-synced") for name in state.all(":SyncedMember")),
         "etcd": "GALERA_ETCD" in environment,
-        "absent": [name for one in state.all(":AbsentMembers").values() for name in one.get("absent") or ()],
+        "absent": [
+            name for outputs in state.all(":AbsentMembers").values() for name in outputs.get("absent") or ()
+        ],
     }
 
 
 def _consul(state: State) -> Facts:
     agents = [state.container(name.removesuffix("-working")) for name in state.all(":WorkingAgent")]
-    return {"images": sorted({one["image"].partition("@")[0] for one in agents if one})}
+    return {"images": sorted({agent["image"].partition("@")[0] for agent in agents if agent})}
 
 
 def namespaces_in(conf: str) -> dict[str, Facts]:
-    """The facts of each namespace in an aerospike.conf."""
+    """Return the facts of each namespace in an aerospike.conf."""
     namespaces = {}
     for name, body in re.findall(r"^namespace (\S+) \{(.*?)^\}", conf, re.MULTILINE | re.DOTALL):
         options = dict(re.findall(r"([a-z-]+) (\S+)", body))
@@ -170,22 +184,22 @@ def _aerospike(state: State) -> Facts:
     nodes = [name.removesuffix("-joined") for name in state.all(":JoinedNode")]
     conf = next(filter(None, (state.file(f"{node}-conf") for node in sorted(nodes))), "")
     namespaces = namespaces_in(conf)
-    mounts = [one["source"] for node in nodes for one in state.container(node).get("mounts") or ()]
+    mounts = [mount["source"] for node in nodes for mount in state.container(node).get("mounts") or ()]
     return {
         "clusterName": nodes[0].rpartition("-")[0],
         "namespaces": namespaces,
         "expiresAll": conf.count("nsup-period") == len(namespaces),
-        "hasMetadataVolume": any(one.endswith("-metadata") for one in mounts),
+        "hasMetadataVolume": any(mount.endswith("-metadata") for mount in mounts),
     }
 
 
 def _wordpress(state: State) -> Facts:
     site = json.loads(state.file("wordpress-site-json") or "{}")
     volumes = {
-        one["source"]: (one.get("volumeOptions") or {}).get("driverOptions") or {}
+        mount["source"]: (mount.get("volumeOptions") or {}).get("driverOptions") or {}
         for service in ("wordpress", "wordpress-files")
-        for one in state.container(service).get("mounts") or ()
-        if one.get("source")
+        for mount in state.container(service).get("mounts") or ()
+        if mount.get("source")
     }
     found = {"database": site.get("database"), "volumes": volumes}
     if bucket := site.get("s3"):
@@ -200,7 +214,7 @@ def _wordpress(state: State) -> Facts:
 
 def _backup(state: State) -> Facts:
     agents = [state.container(name) for name in state.all(_SERVICE) if re.fullmatch(r"backup-\d+", name)]
-    keep = next((one["env"].get("BACKUP_KEEP", "") for one in agents if one.get("env")), "")
+    keep = next((agent["env"].get("BACKUP_KEEP", "") for agent in agents if agent.get("env")), "")
     # Release 0.2.0 wrote restic's options.
     counts = re.findall(r"--keep-(\w+)=(\d+)", keep) or zip(_KEEP, re.findall(r"\d+", keep), strict=False)
     place = state.file("backup-place").partition(" ")[2]

@@ -86,11 +86,11 @@ def _is_unicast(text: str) -> bool:
 def repeated(context: Context) -> Iterator[Problem]:
     """Reject duplicate names and addresses. The preflight detects one machine under two addresses."""
     first: dict[tuple[object, ...], int] = {}
-    for index, one in enumerate(context.listed):
+    for index, server in enumerate(context.listed):
         for key, value, rest in (
-            ("name", one.name, ()),
-            ("host", one.host.lower(), (one.port, one.jump_host)),
-            ("privateIp", one.private_ip, ()),
+            ("name", server.name, ()),
+            ("host", server.host.lower(), (server.port, server.jump_host)),
+            ("privateIp", server.private_ip, ()),
         ):
             other = first.setdefault((key, value, *rest), index)
             if value and other != index:
@@ -117,14 +117,14 @@ def unused_keys(context: Context) -> Iterator[Problem]:
     if config.host.data_disk.device != "auto":
         text = "is not applied to existing servers; name the disk of each in its dataDisk"
         yield Problem(key="host.dataDisk.device", text=text)
-    if config.host.data_disk.filesystem == "none" and any(one.data_disk for one in context.listed):
+    if config.host.data_disk.filesystem == "none" and any(server.data_disk for server in context.listed):
         text = "contradicts dataDisk in servers.existing; remove one of the two"
         yield Problem(key="host.dataDisk.filesystem", value=show("none"), text=text)
 
 
 def positions(context: Context) -> Iterator[Problem]:
     """Reject a removal that would move the data of services that are placed by their server's position."""
-    if not context.listed or not all(one.name for one in context.listed):
+    if not context.listed or not all(server.name for server in context.listed):
         return
     config = context.config
     known, now = list(existing.recorded_numbers(context.records)), config.servers.names
