@@ -110,7 +110,7 @@ def test_the_next_manager_is_used_with_its_own_host_key_and_sudo(run, tmp_path, 
     (tmp_path / "db-1.down").write_text(status)
     assert run("ps")["answers"][0].startswith("db-2 ")
     relay = (tmp_path / "commands").read_text().splitlines()[-1]
-    assert [one for one in ("KEY-db-2", "StrictHostKeyChecking=yes", "sudo -n") if one not in relay] == []
+    assert [text for text in ("KEY-db-2", "StrictHostKeyChecking=yes", "sudo -n") if text not in relay] == []
     (tmp_path / "db-2.down").write_text(status)
     assert main(["docker", "ps"], enter=False) == 1
     assert "skipping db-2: it is down" in capfd.readouterr().err
@@ -145,8 +145,10 @@ def test_nothing_is_deployed_without_the_secrets(tmp_path, capfd):
     ],
 )
 def test_a_change_renames_only_its_secret(change, renamed):
-    before = {one.name for one in secrets_of(OUTPUTS)}
-    assert [one.variable for one in secrets_of(OUTPUTS | change) if one.name not in before] == [renamed]
+    before = {secret.name for secret in secrets_of(OUTPUTS)}
+    assert [secret.variable for secret in secrets_of(OUTPUTS | change) if secret.name not in before] == [
+        renamed
+    ]
 
 
 @pytest.mark.parametrize(
@@ -159,5 +161,7 @@ def test_a_change_renames_only_its_secret(change, renamed):
 )
 def test_no_variable_or_secret_stands_for_two_accounts(accounts, suffixes):
     found = secrets_of(OUTPUTS | {"database": {}, "databaseUserPasswords": dict.fromkeys(accounts, "equal")})
-    assert [one.variable for one in found] == [f"GALERA_PASSWORD_SECRET_{one}" for one in suffixes]
-    assert len({one.name.lower() for one in found if len(one.name) <= 64}) == len(suffixes)
+    assert [secret.variable for secret in found] == [
+        f"GALERA_PASSWORD_SECRET_{suffix}" for suffix in suffixes
+    ]
+    assert len({secret.name.lower() for secret in found if len(secret.name) <= 64}) == len(suffixes)

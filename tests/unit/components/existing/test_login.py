@@ -186,7 +186,7 @@ def test_a_changed_host_key_is_accepted_only_once_it_is_written_down(sshd: FakeS
 
 def test_an_rsa_host_key_is_avoided_and_otherwise_reported(sshd: FakeSshd, home: Path) -> None:
     def reported(login: Login, *, is_new: bool = True) -> list[bool]:
-        return [one.is_warning for one in host_keys(mock.Mock(login=login), is_new=is_new)]
+        return [finding.is_warning for finding in host_keys(mock.Mock(login=login), is_new=is_new)]
 
     write_key(home / "key", sshd.client_key)
     sshd.host_keys.insert(0, paramiko.RSAKey.generate(2048))
@@ -248,7 +248,9 @@ def test_a_key_that_only_paramiko_takes_is_a_problem(home: Path, mode: int, fixe
         entry = ExistingServer.model_validate({"host": "127.0.0.1", "port": sshd.port, "keyFile": "db.pem"})
         login, session = Dialer(name="db-1", root=home, sessions=sessions, seconds=20).enter(entry, None)
         server = tried_with_openssh(examine("db-1", login, session, "echo end yes"), home, is_new=True)
-    assert [one.fix for one in server.findings if not one.is_warning and "db.pem" in one.problem] == fixes
+    assert [
+        finding.fix for finding in server.findings if not finding.is_warning and "db.pem" in finding.problem
+    ] == fixes
 
 
 def test_an_image_that_forbids_root_names_its_user(home: Path) -> None:

@@ -187,7 +187,7 @@ def test_all_problems_of_all_servers_come_at_once(servers: FakeServers) -> None:
     servers["192.0.2.2"].is_down = True
     servers["192.0.2.3"].contact = {"forwards_tcp": False}
     found = surveyed()
-    checks = [(one.server, one.check) for one in found.problems]
+    checks = [(problem.server, problem.check) for problem in found.problems]
     assert checks == [
         ("db-1", "clock"),
         ("db-1", "disk"),
@@ -259,13 +259,13 @@ def test_an_encrypted_network_needs_releases_that_derive_the_same_keys(
 ) -> None:
     servers[FIRST].facts = with_docker(ServerVersion="29.1.3")
     servers["192.0.2.2"].facts = with_docker(ServerVersion=other)
-    assert [one.server for one in surveyed({"network.encrypted": True}).problems] == refused
+    assert [problem.server for problem in surveyed({"network.encrypted": True}).problems] == refused
 
 
 def test_the_release_that_up_would_install_counts_for_an_encrypted_network(servers: FakeServers) -> None:
     servers[FIRST].facts = {"offered": "29.1.3"}
     servers["192.0.2.2"].facts = with_docker()
-    assert [one.server for one in surveyed({"network.encrypted": True}).problems] == ["db-1"]
+    assert [problem.server for problem in surveyed({"network.encrypted": True}).problems] == ["db-1"]
 
 
 @pytest.mark.parametrize(
@@ -297,5 +297,5 @@ def test_doctor_warns_of_users_with_the_ids_of_a_container(
     contact = servers.enter(sound(), ExistingServer(name="db-1", host=FIRST), None)
     monkeypatch.setattr(survey, "examine", lambda *_: contact)
     found = survey_ordered(sound(), {"db-1": Login(address=FIRST)}, {"db-1": "10.0.0.1"}, lambda _: [])
-    fixes = [one.fix for one in found.warnings if one.check == "users"]
+    fixes = [warning.fix for warning in found.warnings if warning.check == "users"]
     assert fixes == ["give git another uid", "give dnsmasq another uid"]

@@ -47,7 +47,7 @@ class FakeEngine(Mocks):
 
 @pytest.fixture
 def engine() -> FakeEngine:
-    """The engine's mock."""
+    """Return the engine's mock."""
     fake = FakeEngine()
     # The mocks register on the thread's event loop, which a test before this one may have closed.
     asyncio.set_event_loop(asyncio.new_event_loop())
@@ -56,12 +56,12 @@ def engine() -> FakeEngine:
 
 
 def connection() -> Any:
-    """The way to one host."""
+    """Return the way to one host."""
     return connection_to(host="203.0.113.11", private_key="the private key", host_key="ssh-ed25519 AAAA")
 
 
 def host_args(**changed: Any) -> HostArgs:
-    """One server."""
+    """Return one server."""
     return HostArgs(
         **{
             "connection": connection(),

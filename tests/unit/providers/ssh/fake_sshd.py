@@ -18,7 +18,7 @@ STARTED = f"printf '{STDOUT_MARK.decode()}'; printf '{STDERR_MARK.decode()}' >&2
 
 
 def ed25519_text() -> str:
-    """A fresh private key as OpenSSH writes it."""
+    """Return a fresh private key as OpenSSH writes it."""
     return (
         Ed25519PrivateKey.generate()
         .private_bytes(
@@ -36,7 +36,7 @@ def key_of(text: str) -> paramiko.PKey:
 
 
 def written(key: paramiko.PKey) -> str:
-    """A host key in the form in which it is recorded."""
+    """Return a host key in the form in which it is recorded."""
     return f"{key.get_name()} {key.get_base64()}"
 
 
