@@ -65,7 +65,9 @@ def unclear_names(source: str) -> dict[str, str]:
             continue
         if name in VAGUE:
             found[name] = "a name for its content"
-        found |= {name: instead for word, instead in FORMER.items() if re.search(rf"\b({word})\b", words)}
+        for word, instead in FORMER.items():
+            if re.search(rf"\b({word})\b", words):
+                found[name] = instead
     return found
 
 
