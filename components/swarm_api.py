@@ -60,10 +60,10 @@ def _ignores_user_settings(deployed: pulumi.StackReference) -> pulumi.Output[boo
     )
 
 
-def refuse_hindrances(environment: Mapping[str, str]) -> None:
+def check_environment(environment: Mapping[str, str]) -> None:
     """Raise RunError for environment variables that would fail the run halfway. The published plugins read
     them regardless of their arguments."""
-    found = {name: why for name, why in _hindrances(environment).items() if why}
+    found = {name: why for name, why in _environment_problems(environment).items() if why}
     if found:
         message = (
             f"Pulumi's plugins would fail halfway with what this shell has set: {'; '.join(found.values())}."
@@ -72,7 +72,7 @@ def refuse_hindrances(environment: Mapping[str, str]) -> None:
         raise pulumi.RunError(message)
 
 
-def _hindrances(environment: Mapping[str, str]) -> dict[str, str | None]:
+def _environment_problems(environment: Mapping[str, str]) -> dict[str, str | None]:
     agent, host = environment.get("SSH_AUTH_SOCK"), environment.get("DOCKER_HOST")
     certificates = environment.get("DOCKER_CERT_PATH")
     needed = ["cert.pem", "key.pem", *(["ca.pem"] if environment.get("DOCKER_TLS_VERIFY") else [])]

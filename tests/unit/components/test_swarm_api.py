@@ -9,7 +9,7 @@ from pathlib import Path
 import pulumi
 import pytest
 
-from components.swarm_api import RECORD, refuse_hindrances
+from components.swarm_api import RECORD, check_environment
 from tests.unit.components.fake_engine import FakeEngine, Registration
 from tests.unit.components.stacks import Stacks
 
@@ -101,10 +101,10 @@ def test_what_no_argument_prevents_is_refused(
         agent.bind(shell["agent"])
         agent.listen()
         if not refused:
-            refuse_hindrances(environment)
+            check_environment(environment)
             return
         with pytest.raises(pulumi.RunError) as caught:
-            refuse_hindrances(environment)
+            check_environment(environment)
     assert f"run `unset {' '.join(refused)}`" in str(caught.value)
 
 
