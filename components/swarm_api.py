@@ -97,3 +97,6 @@ def _listens(path: str) -> bool:
         except OSError:
             return False
     return True
+
+
+refuse_hindrances = check_environment  # The former name.

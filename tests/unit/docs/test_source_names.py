@@ -28,7 +28,6 @@ NOT_YET_RENAMED = {
     "bench/phases.py",
     "components/safeguards.py",
     "components/stack.py",
-    "components/swarm_api.py",
     "operations/deploy/changes.py",
     "providers/forced_replacement.py",
     "settings/default_tls.py",
