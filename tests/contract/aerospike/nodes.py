@@ -132,7 +132,7 @@ def cluster(
                 address=node.address,
                 seeds=listed,
                 copies=copies,
-                number=number,
+                number=index,
                 work=node.work,
             )
         )
