@@ -323,6 +323,10 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {"node_textfile_mtime_seconds{server='db-1',file='/run/planned-figures/server.prom'}": "0x600"},
         {"ServerAtRisk"},
     ),
+    "a server that forwards no packets": (
+        {"galera_swarm_server_fact{server='db-1',key='ip-forward',value='0'}": "1x600"},
+        {"ServerNeedsRepair"},
+    ),
     "a disk with much that is kept back": (disk(avail="9x600", free="60x600"), set()),
     "full tomorrow": (disk(avail="75-0.07x600", free="75-0.07x600"), {"DiskFillsUp"}),
     "a load balancer gone": ({"up{server='db-1',job='load-balancer'}": "0x600"}, {"LoadBalancerDown"}),
