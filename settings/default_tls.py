@@ -17,7 +17,7 @@ _BOOTSTRAP: Final = "pulumi-python:dynamic/galera:ClusterBirth"
 _DEMAND: Final = "pulumi-python:dynamic/galera:TlsDemand"
 _GUARD: Final = "pulumi-python:dynamic/topology:TopologyGuard"
 #: The resource types that show the members' TLS modes.
-TELLING: Final = frozenset({_SERVICE, _BOOTSTRAP, _GUARD, _DEMAND})
+RESOURCE_TYPES: Final = frozenset({_SERVICE, _BOOTSTRAP, _GUARD, _DEMAND})
 #: A label that only the members' services have.
 _LABEL: Final = "galera-swarm.cluster"
 

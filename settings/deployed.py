@@ -14,7 +14,7 @@ from settings import changes, default_tls, existing, running, site_privileges, s
 STACK = "pulumi:pulumi:Stack"
 _READ_STATE = "pulumi:pulumi:readStackResourceOutputs"
 _GUEST = "pulumi-python:dynamic/softlayer:VirtualGuest"
-_TELLING = {STACK, _GUEST, "pulumi-python:dynamic/ssh:HostKey", changes.RECORD}
+_RESOURCE_TYPES = {STACK, _GUEST, "pulumi-python:dynamic/ssh:HostKey", changes.RECORD}
 
 
 def deployed_resources() -> list[dict[str, Any]]:
@@ -41,9 +41,12 @@ def deployed_resources() -> list[dict[str, Any]]:
     for urn, resource in state.items():
         kind = resource.struct_value.fields["type"].string_value
         stored_outputs: Any = {}
-        # Each TELLING is the set of resource types that its module reads.
-        is_read = kind in running.TELLING | default_tls.TELLING | existing.TELLING | _TELLING
-        if is_read or kind in site_privileges.TELLING or stored.TELLING.search(urn):
+        # Each module's RESOURCE_TYPES are those that it reads.
+        is_read = (
+            kind
+            in running.RESOURCE_TYPES | default_tls.RESOURCE_TYPES | existing.RESOURCE_TYPES | _RESOURCE_TYPES
+        )
+        if is_read or kind in site_privileges.RESOURCE_TYPES or stored.RESOURCE_URNS.search(urn):
             fields = resource.struct_value.fields["outputs"].struct_value
             stored_outputs = deserialize_properties(fields, keep_internal=True)
         outputs = {name: unwrap_rpc_secret(value) for name, value in stored_outputs.items()}
@@ -54,5 +57,5 @@ def deployed_resources() -> list[dict[str, Any]]:
 
 def first_name(resources: Sequence[Mapping[str, Any]]) -> str:
     """The name under which the stack ordered or claimed its servers; empty without servers."""
-    servers = [one["outputs"] for one in resources if one["type"] in {_GUEST, *existing.TELLING}]
+    servers = [one["outputs"] for one in resources if one["type"] in {_GUEST, *existing.RESOURCE_TYPES}]
     return next((str(one.get("mark") or one.get("stack", "")).rpartition(":")[2] for one in servers), "")

@@ -11,7 +11,7 @@ from typing import Any
 from settings.model import StackConfig
 
 _EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
-TELLING = frozenset({_EXISTING})
+RESOURCE_TYPES = frozenset({_EXISTING})
 
 #: What was recorded of each server, by its name (`components/preflight/group.py`).
 Records = Mapping[str, Mapping[str, Any]]

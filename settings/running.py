@@ -18,7 +18,7 @@ _SERVICE = "docker:index/service:Service"
 #: No service runs these images: programs are copied out of them.
 _COPIED_FROM = ("backup.image", "backup.agentImage")
 #: The resource types that show which images run.
-TELLING = frozenset({_PINNED, _SERVICE})
+RESOURCE_TYPES = frozenset({_PINNED, _SERVICE})
 
 #: Images by the keys that name them, as in `database.image`.
 Images = Mapping[str, str]

@@ -9,7 +9,7 @@ from settings.model import StackConfig
 _COMPONENT: Final = "galera-swarm:galera:SqlObjects"
 _USER: Final = "pulumi-python:dynamic/galera:DatabaseUser"
 #: The resource types that show the site's privileges.
-TELLING: Final = frozenset({_COMPONENT, _USER})
+RESOURCE_TYPES: Final = frozenset({_COMPONENT, _USER})
 
 
 def deployed(resources: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:

@@ -18,7 +18,7 @@ Facts = dict[str, Any]
 
 _SERVICE = "docker:index/service:Service"
 #: The resources whose outputs this module reads besides the services', by the end of their URN.
-TELLING = re.compile(
+RESOURCE_URNS = re.compile(
     r"(:Revisions::.*|:AbsentMembers::.*|:JoinedNode::.*|HomogeneousCluster\$.*:SyncedMember::.*-synced"
     r"|:DatabaseUser::.*"
     r"|:Command::.*-settings|:Secret::(.*-conf|backup-place)|:ServiceConfig::wordpress-site-json)$"
