@@ -31,7 +31,7 @@ from components.safeguards import Safeguards
 from components.server import Server, ServerArgs
 from components.server_plan import host_plan, registry_accounts
 from components.swarm import Swarm, SwarmArgs
-from components.swarm_api import refuse_hindrances, swarm_api
+from components.swarm_api import check_environment, swarm_api
 from components.wordpress import declare_wordpress, kept_uploads, site_plan
 from providers.topology import (
     TopologyArgs,
@@ -52,7 +52,7 @@ Onlooker = PlanCallback  # The former name.
 def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Deployment:
     """Declare every resource of the stack and export its outputs. Use the result to add your own services."""
     gc.set_threshold(50_000)  # outputs live until the program ends, so collections find little
-    refuse_hindrances(os.environ)
+    check_environment(os.environ)
     safeguards = Safeguards(settings)
     deployed = LastOutputs(settings)
     fleet = (
