@@ -35,7 +35,7 @@ NARROWING = re.compile(r"PULUMI_(OPTION_)?(TARGET|EXCLUDE)\w*")
 
 
 def is_read(name: str) -> bool:
-    """Whether a program that a command starts reads this variable."""
+    """Return whether a program that a command starts reads this variable."""
     if name in NAMES:
         return True
     if NARROWING.fullmatch(name):
