@@ -50,7 +50,7 @@ def main(arguments: list[str] | None = None) -> int:
 
 
 def chosen(only: str | None, stack: str) -> list[Step]:
-    """The steps for a stack, in order. Only a sandbox stack needs Docker.
+    """Return the steps for a stack, in order. Only a sandbox stack needs Docker.
 
     The browser is for tests, which request it by name.
     """

@@ -31,7 +31,7 @@ _PID_FILES = {
 
 
 def step() -> Step:
-    """The step that provides a running Docker daemon."""
+    """Return the step that provides a running Docker daemon."""
     return Step(
         name="docker",
         what="Docker engine",
@@ -44,7 +44,7 @@ def step() -> Step:
 
 
 def answers() -> bool:
-    """Whether a Docker daemon answers at the address that this user's client would use."""
+    """Return whether a Docker daemon answers at the address that this user's client would use."""
     host = os.environ.get("DOCKER_HOST", "")
     if host and not host.startswith("unix://"):
         try:

@@ -37,7 +37,7 @@ _VERSION_VARIABLE = "github.com/pulumi/pulumi/sdk/v3/go/common/version.Version"
 
 
 def step() -> Step:
-    """The step that provides Pulumi with everything that a Python program needs."""
+    """Return the step that provides Pulumi with everything that a Python program needs."""
     return Step(
         name="engine",
         what=f"Pulumi engine {engine_version()}",
@@ -50,7 +50,9 @@ def step() -> Step:
 
 
 def usable_on_path() -> Path | None:
-    """The directory on PATH whose `pulumi` is new enough and has all its companions, outside the checkout."""
+    """Return the directory on PATH whose `pulumi` is new enough and has all its companions, outside the
+    checkout.
+    """
     for entry in os.environ.get("PATH", os.defpath).split(os.pathsep):
         directory = Path(entry) if entry else None
         if directory is None or directory.resolve() == BIN or not _complete(directory):
@@ -64,7 +66,7 @@ def usable_on_path() -> Path | None:
 
 
 def is_new_enough(found: str, wanted: str) -> bool:
-    """Whether a version is of the same major release as the wanted one, and not older."""
+    """Return whether a version is of the same major release as the wanted one, and not older."""
     return _numbers(found)[:1] == _numbers(wanted)[:1] and _numbers(found) >= _numbers(wanted)
 
 

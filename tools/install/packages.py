@@ -48,13 +48,13 @@ _APPARMOR = Path("/sys/module/apparmor/parameters/enabled")
 
 
 def missing(programs: Iterable[str]) -> list[str]:
-    """The programs that are neither on PATH nor in the sbin directories."""
+    """Return the programs that are neither on PATH nor in the sbin directories."""
     path = os.pathsep.join([os.environ.get("PATH", os.defpath), "/usr/local/sbin", "/usr/sbin", "/sbin"])
     return [program for program in programs if shutil.which(program, path=path) is None]
 
 
 def install_command(programs: Iterable[str]) -> str:
-    """The one command line that provides the programs on this machine."""
+    """Return the one command line that provides the programs on this machine."""
     if platform.system() == "Darwin":
         return f"brew install {' '.join(sorted(programs))}"
     sudo = "" if os.geteuid() == 0 else "sudo "
@@ -77,12 +77,12 @@ def _debian_packages(programs: Iterable[str]) -> list[str]:
 
 
 def can_install() -> bool:
-    """Whether packages can be installed without prompting: as root, on Debian or Ubuntu."""
+    """Return whether packages can be installed without prompting: as root, on Debian or Ubuntu."""
     return os.geteuid() == 0 and shutil.which("apt-get") is not None
 
 
 def candidate(package: str) -> str:
-    """The version of a package that apt would install, without its epoch; empty if there is none.
+    """Return the version of a package that apt would install, without its epoch; empty if there is none.
 
     A fresh machine may have no package lists yet, so they are fetched if we are root.
     """
@@ -108,7 +108,7 @@ def _candidate(package: str) -> str:
 
 
 def programs_step(name: str, what: str, usual_seconds: float, programs: Sequence[str]) -> Step:
-    """The step that provides programs of the operating system."""
+    """Return the step that provides programs of the operating system."""
     return Step(
         name=name,
         what=what,

@@ -26,7 +26,7 @@ _COMMAND_ENTRY = SOURCE / "tools" / "plugins" / "command" / "__main__.py"
 
 
 def step() -> Step:
-    """The step that installs both plugins where Pulumi looks for them."""
+    """Return the step that installs both plugins where Pulumi looks for them."""
     return Step(
         name="plugins",
         what="Pulumi plugins " + " and ".join(f"{name} {version}" for name, version in _wanted()),

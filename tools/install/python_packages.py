@@ -51,13 +51,13 @@ def _is_installed() -> bool:
 
 
 def _programs() -> tuple[str, ...]:
-    """One program from each requirements file, as a sign that its packages are installed."""
+    """Return one program from each requirements file, as a sign that its packages are installed."""
     more = ("galera-swarm",) if IS_THIN else ("ruff",)[: len(REQUIREMENTS) - 1]
     return ("python", "slcli", *more)
 
 
 def _fits_its_python() -> bool:
-    """Whether the packages were installed for the Python that now runs them.
+    """Return whether the packages were installed for the Python that now runs them.
 
     The environment links to the system's Python, which a distribution upgrade replaces.
     """
@@ -89,7 +89,7 @@ def _install() -> str:
 
 
 def _usable() -> bool:
-    """Whether the environment works and was made for this place: its scripts hold absolute paths."""
+    """Return whether the environment works and was made for this place: its scripts hold absolute paths."""
     python, activate = VENV / "bin" / "python", VENV / "bin" / "activate"
     if not (python.exists() and activate.exists()) or str(VENV) not in activate.read_text():
         return False
