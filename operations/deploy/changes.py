@@ -76,7 +76,7 @@ class Change:
 
 
 def screen(preview: Mapping[str, Any], *, has_repairs: bool = False) -> list[Part]:
-    """The text of a successful preview."""
+    """Return the text of a successful preview."""
     steps = list(_by_resource(preview.get("steps") or ()))
     prices, sums = _prices(preview.get("diagnostics") or ())
     if not steps:
@@ -92,8 +92,10 @@ def screen(preview: Mapping[str, Any], *, has_repairs: bool = False) -> list[Par
 
 
 def losses(preview: Mapping[str, Any]) -> list[str]:
-    """The servers, data and accounts that the previewed run would destroy, a sentence for each."""
-    messages = "\n".join(str(one.get("message") or "") for one in preview.get("diagnostics") or ())
+    """Return the servers, data and accounts that the previewed run would destroy, a sentence for each."""
+    messages = "\n".join(
+        str(diagnostic.get("message") or "") for diagnostic in preview.get("diagnostics") or ()
+    )
     found = list(dict.fromkeys(_LOSS.findall(messages)))
     for step in _by_resource(preview.get("steps") or ()):
         title, old = _kind(step).title, {**step, "newState": None}
@@ -113,18 +115,21 @@ def losses(preview: Mapping[str, Any]) -> list[str]:
 
 
 def resets(user: Mapping[str, Any]) -> str:
-    """The changes by SQL that a refresh has marked in a user's state, and that the next `up` undoes."""
+    """Return the changes by SQL that a refresh has marked in a user's state, and that the next `up` undoes."""
     words = {"password": "its password is reset", "grants": "its undeclared privileges are revoked"}
-    return ", and ".join(words[one] for one in (user.get("outputs") or {}).get("to_reset") or ())
+    return ", and ".join(words[key] for key in (user.get("outputs") or {}).get("to_reset") or ())
 
 
 def _undone(step: Mapping[str, Any]) -> str:
-    """What an update takes from a user. Release 0.5.0's refresh recorded further grants without a mark."""
+    """Return what an update takes from a user.
+
+    Release 0.5.0's refresh recorded further grants without a mark.
+    """
     from providers.galera.grants import beyond, declared  # the providers are slow to load
     from providers.galera.user_provider import OWN_USERS
 
     marks = [*((step.get("oldState") or {}).get("outputs") or {}).get("to_reset", ())]
-    old, new = (_inputs(one).get("grants") or [] for one in ({**step, "newState": None}, step))
+    old, new = (_inputs(variant).get("grants") or [] for variant in ({**step, "newState": None}, step))
     with suppress(TypeError, ValueError):  # the preview has a placeholder for a secret or unknown value
         if _inputs(step).get("user") not in OWN_USERS and beyond(declared(old), declared(new)):
             marks.append("grants")
@@ -132,7 +137,7 @@ def _undone(step: Mapping[str, Any]) -> str:
 
 
 def _by_resource(steps: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
-    """One step for each changed custom resource. Pulumi reports a replacement as several."""
+    """Yield one step for each changed custom resource. Pulumi reports a replacement as several."""
     found: dict[str, dict[str, Any]] = {}
     for step in steps:
         state = step.get("newState") or step.get("oldState") or {}
@@ -192,7 +197,7 @@ def _of_server(step: Mapping[str, Any], prices: Mapping[str, str]) -> str:
 
 def _of_existing(step: Mapping[str, Any]) -> str:
     records = (_inputs({**step, "newState": None}).get("record"), _inputs(step).get("record"))
-    old, new = (one.get("diskGb") if isinstance(one, Mapping) else None for one in records)
+    old, new = (record.get("diskGb") if isinstance(record, Mapping) else None for record in records)
     if step["op"] == "update" and old and new and new > old:
         return f"its data disk has grown from {old} to {new} GiB; the filesystem is extended"
     return _OF_EXISTING.get(step["op"], str(step["op"]))
@@ -204,26 +209,27 @@ def _differs(step: Mapping[str, Any], key: str) -> bool:
 
 
 def _rows(changes: Sequence[Change]) -> Iterator[tuple[str, str, str, str]]:
-    """One row for all items of a kind that have the same change."""
+    """Yield one row for all items of a kind that have the same change."""
     order = [kind.title for kind in KINDS.values()]
     ranked = sorted(
-        changes, key=lambda one: (order.index(one.title), one.how, one.description, _natural(one.name))
+        changes,
+        key=lambda change: (order.index(change.title), change.how, change.description, _natural(change.name)),
     )
     for (title, how, description), alike in groupby(
-        ranked, key=lambda one: (one.title, one.how, one.description)
+        ranked, key=lambda change: (change.title, change.how, change.description)
     ):
-        names = [one.name for one in alike]
+        names = [change.name for change in alike]
         counted = title if len(names) == 1 else f"{len(names)} {_plural(title)}"
         each = " each" if len(names) > 1 and " per " in description else ""
         yield _MARKS.get(how, "?"), counted, _listed(names), description + each
 
 
 def _prices(diagnostics: Iterable[Mapping[str, Any]]) -> tuple[dict[str, str], list[str]]:
-    """Each server's price, and the program's other messages."""
+    """Return each server's price, and the program's other messages."""
     prices: dict[str, str] = {}
     others: list[str] = []
-    for one in diagnostics:
-        line = str(one.get("message") or "").strip()
+    for diagnostic in diagnostics:
+        line = str(diagnostic.get("message") or "").strip()
         found = _PRICE.fullmatch(line)
         if found:
             prices[found["name"]] = found["price"]
@@ -238,7 +244,7 @@ def _kind(step: Mapping[str, Any]) -> Kind:
 
 
 def _name(step: Mapping[str, Any]) -> str:
-    """The name by which the user knows the item."""
+    """Return the name by which the user knows the item."""
     inputs, kind = _inputs(step), _kind(step)
     if kind.title == "database":
         return str(inputs.get("database"))
@@ -252,7 +258,7 @@ def _inputs(step: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def _listed(names: Sequence[str]) -> str:
-    """All names. More than three that are numbered without a gap are given as a range."""
+    """Return all names. More than three that are numbered without a gap are given as a range."""
     stem, _, first = names[0].rpartition("-")
     numbered = [f"{stem}-{int(first) + at}" for at in range(len(names))] if first.isdecimal() else []
     return f"{names[0]} … {names[-1]}" if len(names) > 3 and list(names) == numbered else ", ".join(names)
@@ -268,7 +274,7 @@ def _plural(title: str) -> str:
 
 
 def _camel(key: str) -> str:
-    """The key as it is written in the stack file."""
+    """Return the key as it is written in the stack file."""
     first, *rest = key.split("_")
     return first + "".join(part.capitalize() for part in rest)
 

@@ -53,7 +53,7 @@ def run_verbosely(command: list[str], environment: Mapping[str, str], events: Ru
 
 
 def failure(verb: str, stack: str, events: RunEvents) -> str:
-    """The message for a failed run. The causes come last, and each of them names its own fix."""
+    """Return the message for a failed run. The causes come last, and each of them names its own fix."""
     LOGS.mkdir(parents=True, exist_ok=True)
     log = LOGS / f"{verb}-{stack.replace('/', '-')}.log"
     log.touch(mode=0o600)
