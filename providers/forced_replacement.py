@@ -71,7 +71,10 @@ def _note(name: str) -> Path:
 
 
 def _requested_name() -> str:
-    """The types and name in the engine's current request. The SDK does not pass the URN to providers."""
+    """Return the types and name in the engine's current request.
+
+    The SDK does not pass the URN to providers.
+    """
     for frame, _ in traceback.walk_stack(inspect.currentframe()):
         if frame.f_code.co_name in ("Diff", "Read"):
             return str(frame.f_locals["request"].urn.split("::", 2)[2])
@@ -84,7 +87,7 @@ def _diff(provider: Any, diff: Callable[..., DiffResult], id_: str, olds: Any, n
         news = {key: value for key, value in news.items() if key not in provider.DUE}
     result = diff(provider, id_, olds, news)
     # Pulumi makes a dependent's inputs unknown. A refresh also calls `diff`, and exempts nothing by that.
-    if result.replaces and any(is_unknown(one) for one in news.values()):
+    if result.replaces and any(is_unknown(value) for value in news.values()):
         _expected.add(_requested_name())
     return result
 
