@@ -40,9 +40,9 @@ class Safeguards:
     def __init__(self, settings: Settings) -> None:
         guard_data(settings)
         self._settings = settings
-        self._deployed = {one["urn"].split("::", 2)[2] for one in settings.deployed}
+        self._deployed = {resource["urn"].split("::", 2)[2] for resource in settings.deployed}
         #: Our deployed resources that have not been declared yet.
-        self._removed = {one for one in self._deployed if OWN_TYPES.match(one)}
+        self._removed = {resource for resource in self._deployed if OWN_TYPES.match(resource)}
         #: The declared resources, each with the types in its URN.
         self._types: dict[pulumi.Resource, str] = {}
         self._run = run = _lock(settings)
@@ -74,7 +74,9 @@ class Safeguards:
         return pulumi.ResourceTransformationResult(props, opts)
 
     def _hidden(self, args: pulumi.ResourceTransformationArgs) -> list[str]:
-        """Digests, logins and scripts that only follow from a change which the preview shows elsewhere."""
+        """Return the digests, logins and scripts that only follow from a change which the preview shows
+        elsewhere.
+        """
         if args.type_ == "docker:index/service:Service":
             return [f"taskSpec.containerSpec.{name}" for name in ("configs", "secrets")]
         is_derived = self._changes or args.type_.endswith(":Revisions") or "triggers" in args.props
@@ -86,10 +88,10 @@ class Safeguards:
         settings = self._settings
         common = {"keyFile": key_file, "owner": settings.first_name}
         logins = [
-            pulumi.Output.all(one.hostname, one.machine.access).apply(
+            pulumi.Output.all(server.hostname, server.machine.access).apply(
                 lambda known: {"hostname": known[0], **common, **known[1]}
             )
-            for one in servers
+            for server in servers
         ]
         needed = pulumi.Output.unsecret(monitor.apply(lambda password: _needed_passwords(settings, password)))
         record = pulumi.ComponentResource(RECORD, "destroy-guard")
@@ -99,8 +101,10 @@ class Safeguards:
             DestroyGuardArgs(stack=settings.stack, servers=logins, needed=needed, receipt=str(receipt)),
             pulumi.ResourceOptions(
                 parent=record,  # a refused destroy may still delete what the guard does not depend on
-                depends_on=[one for one in self._types if isinstance(one, pulumi.CustomResource)],
-                protect=any(one.protect for one in settings.servers) or None,
+                depends_on=[
+                    resource for resource in self._types if isinstance(resource, pulumi.CustomResource)
+                ],
+                protect=any(server.protect for server in settings.servers) or None,
             ),
         )
         self._is_finished = True
@@ -111,14 +115,14 @@ class Safeguards:
         record.register_outputs(outputs)
 
     def _reached(self, receipt: Path) -> str:
-        """The settings to record. Pulumi keeps all that a skipped guard depends on, even a target."""
+        """Return the settings to record. Pulumi keeps all that a skipped guard depends on, even a target."""
         before, is_complete = recorded(self._settings.deployed), receipt.exists()
         receipt.unlink(missing_ok=True)
         if self._removed and not is_complete:
-            names = ", ".join(sorted({one.rpartition("::")[2] for one in self._removed}))
+            names = ", ".join(sorted({urn.rpartition("::")[2] for urn in self._removed}))
             message = f"this run cannot delete {names}; run without --target, --exclude and --run-program"
             raise pulumi.RunError(message)
-        for name in sorted(one.rpartition("::")[2] for one in self._removed if _USER_PASSWORD in one):
+        for name in sorted(urn.rpartition("::")[2] for urn in self._removed if _USER_PASSWORD in urn):
             pulumi.log.warn(f"{name} is deleted; a user whose name or host changes gets a new password")
         if self._run and before != self._settings.given:
             self._run.outdate_copies()  # deletions come next, and call no hook
@@ -129,9 +133,12 @@ def _lock(settings: Settings) -> PlainRun | None:
     servers = servers_of({"resources": settings.deployed})
     if not servers or pulumi.runtime.is_dry_run() or os.environ.get(SUPERVISED):
         return None
-    keys = [one.existing.key_file if one.existing else str(settings.ssh_key_path) for one in settings.servers]
+    keys = [
+        server.existing.key_file if server.existing else str(settings.ssh_key_path)
+        for server in settings.servers
+    ]
     try:
-        run = PlainRun(settings.stack, "up", servers, sorted({one for one in keys if one}), settings.root)
+        run = PlainRun(settings.stack, "up", servers, sorted({key for key in keys if key}), settings.root)
     except LockedError as exc:
         raise pulumi.RunError(str(exc)) from exc
     if not run.lock.held:
@@ -140,7 +147,7 @@ def _lock(settings: Settings) -> PlainRun | None:
 
 
 def _needed_passwords(settings: Settings, monitor: str) -> list[str]:
-    """The outputs with generated passwords of what outlives the stack: existing servers, and a bucket."""
+    """Return the outputs with generated passwords of what outlives the stack: existing servers, and a bucket."""
     stays, section, database = bool(settings.config.servers.existing), settings.backup, settings.database
     backup = stack_outputs({"resources": settings.deployed}).get("backup") or {"ownPassword": False}
     if section.enabled:

@@ -82,7 +82,7 @@ def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Deplo
     checks = declare_cluster_checks(infra, galera)
     member_servers = {member.server.name for member in settings.members}
     other_engines = _other_engine_settings(
-        [one for one in servers if one.hostname not in member_servers], galera
+        [server for server in servers if server.hostname not in member_servers], galera
     )
     consul = declare_consul(infra, galera) if settings.consul.enabled else None
     balancer, uploads, clients = None, None, list[pulumi.Resource]()
@@ -98,7 +98,9 @@ def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Deplo
     if trial:
         clients.append(declare_monitoring(infra, trial, galera, balancer, consul).asks_members)
     demands = demand_tls(infra, [galera, sql, *clients, *filter(None, (backup, replication, checks))])
-    services = [one for one in (anchor, etcd, aerospike, consul, backup, replication, checks) if one]
+    services = [
+        component for component in (anchor, etcd, aerospike, consul, backup, replication, checks) if component
+    ]
     everything = [galera, sql, *swarm.nodes, *other_engines, *services, *demands]
     record = _settle(infra, topology, guard, galera, everything)  # a diff would print all of it
     pulumi.export("topology", deployed.get_output("topology") if pulumi.runtime.is_dry_run() else record)
@@ -148,14 +150,14 @@ def _guard(
     )
     guard = TopologyGuard("topology", args)
     guard.servers.apply(
-        lambda checked: _refuse_unchecked_removal(settings, {one["name"] for one in checked or ()})
+        lambda checked: _refuse_unchecked_removal(settings, {member["name"] for member in checked or ()})
     )
     return guard
 
 
 def _refuse_unchecked_removal(settings: Settings, checked: set[str]) -> None:
     """A targeted run that skips the guard gets its old servers. Pulumi deletes only after the program."""
-    if removed := sorted(checked - {one.name for one in settings.servers}):
+    if removed := sorted(checked - {server.name for server in settings.servers}):
         message = (
             f"this run skips the quorum guard, which has not checked the removal of {', '.join(removed)};"
             " run without `--target` and `--exclude`"
@@ -212,7 +214,7 @@ def _hosts_files(servers: list[Server], settings: Settings) -> None:
             for address, server in zip(known, settings.servers, strict=True)
         ]
     )
-    for server in (one for one in servers if one.engine.plan.existing is None):
+    for server in (server for server in servers if server.engine.plan.existing is None):
         Neighbours(
             server.hostname,
             NeighboursArgs(
@@ -227,7 +229,9 @@ def _hosts_files(servers: list[Server], settings: Settings) -> None:
 
 def _sql_objects(settings: Settings, servers: list[Server], galera: Cluster) -> SqlObjects:
     # Only members on the main port, since these resources take a single port.
-    member_servers = {one.server.name for one in settings.members if one.port == settings.database.port}
+    member_servers = {
+        member.server.name for member in settings.members if member.port == settings.database.port
+    }
     return SqlObjects(
         "sql",
         SqlObjectsArgs(
