@@ -18,7 +18,7 @@ _RESOURCE_TYPES = {STACK, _GUEST, "pulumi-python:dynamic/ssh:HostKey", changes.R
 
 
 def deployed_resources() -> list[dict[str, Any]]:
-    """The resources of the state, with outputs only for the types that the program reads.
+    """Return the resources of the state, with outputs only for the types that the program reads.
 
     The outputs are decrypted, and `secretNames` lists those that contain a secret.
     `pulumi.runtime.invoke` would make the same call, but deserialize the whole state, which costs 0.1 s in
@@ -56,6 +56,12 @@ def deployed_resources() -> list[dict[str, Any]]:
 
 
 def first_name(resources: Sequence[Mapping[str, Any]]) -> str:
-    """The name under which the stack ordered or claimed its servers; empty without servers."""
-    servers = [one["outputs"] for one in resources if one["type"] in {_GUEST, *existing.RESOURCE_TYPES}]
-    return next((str(one.get("mark") or one.get("stack", "")).rpartition(":")[2] for one in servers), "")
+    """Return the name under which the stack ordered or claimed its servers; empty without servers."""
+    servers = [
+        resource["outputs"]
+        for resource in resources
+        if resource["type"] in {_GUEST, *existing.RESOURCE_TYPES}
+    ]
+    return next(
+        (str(server.get("mark") or server.get("stack", "")).rpartition(":")[2] for server in servers), ""
+    )
