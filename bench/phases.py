@@ -47,7 +47,7 @@ class Link:
 
 
 def phase_of(span: Span) -> str:
-    """The phase that a resource belongs to; "other" for what no rule knows."""
+    """Return the phase that a resource belongs to; "other" for what no rule knows."""
     for phase, kinds, names in RULES:
         if any(span.kind.endswith(kind) or kind in span.kind.split("/")[-1] for kind in kinds):
             return phase
@@ -57,7 +57,7 @@ def phase_of(span: Span) -> str:
 
 
 def phases(spans: Sequence[Span], needs: Mapping[str, set[str]]) -> list[Phase]:
-    """The phases of a run in the order of their start."""
+    """Return the phases of a run in the order of their start."""
     grouped: dict[str, list[Span]] = {}
     for span in spans:
         grouped.setdefault(phase_of(span), []).append(span)
@@ -79,7 +79,7 @@ def phases(spans: Sequence[Span], needs: Mapping[str, set[str]]) -> list[Phase]:
 
 
 def critical_path(spans: Sequence[Span], needs: Mapping[str, set[str]]) -> list[Link]:
-    """The chain that ends with the last resource: before each step what it really waited for."""
+    """Return the chain that ends with the last resource: before each step what it really waited for."""
     links: list[Link] = []
     current = max(spans, key=lambda span: span.ended, default=None)
     while current is not None:
@@ -99,8 +99,8 @@ def critical_path(spans: Sequence[Span], needs: Mapping[str, set[str]]) -> list[
 
 
 def last_awaited(span: Span, spans: Sequence[Span], needs: Mapping[str, set[str]]) -> Span | None:
-    """The dependency of a resource that finished last."""
-    by_urn = {one.urn: one for one in spans}
+    """Return the dependency of a resource that finished last."""
+    by_urn = {other.urn: other for other in spans}
     waiting, seen, found = list(needs.get(span.urn, ())), {span.urn}, list[Span]()
     while waiting:
         urn = waiting.pop()
@@ -113,11 +113,11 @@ def last_awaited(span: Span, spans: Sequence[Span], needs: Mapping[str, set[str]
         else:
             # A component or an unchanged resource: its own dependencies count instead.
             waiting.extend(needs.get(urn, ()))
-    return max(found, key=lambda one: one.ended, default=None)
+    return max(found, key=lambda candidate: candidate.ended, default=None)
 
 
 def covered(intervals: Iterable[tuple[float, float]]) -> float:
-    """The length of the union of intervals."""
+    """Return the length of the union of intervals."""
     total, until = 0.0, float("-inf")
     for start, end in sorted(intervals):
         total += max(0.0, end - max(start, until))
