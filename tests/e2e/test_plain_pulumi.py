@@ -38,7 +38,7 @@ from tests.e2e.stack import ROOT, EngineRun
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200), pytest.mark.usefixtures("environments")]
 
-PROD, LIVE, STAGING, COPY = NAMES = [f"test-plain-{one}" for one in ("prod", "live", "staging", "copy")]
+PROD, LIVE, STAGING, COPY = NAMES = [f"test-plain-{name}" for name in ("prod", "live", "staging", "copy")]
 
 
 def empty_backend(directory: Path) -> dict[str, Any]:
@@ -101,7 +101,9 @@ def test_a_protected_server_gets_its_new_host_key_recorded() -> None:
         (server,) = enter_all(servers_of(state(PROD)), [], sessions)[0].values()
         renew = "rm /etc/ssh/ssh_host_*; ssh-keygen -A; kill -HUP $(cat /run/sshd.pid); cat /etc/ssh/*.pub"
         keys = server.must(renew, doing="changing the host keys")
-    pulumi(PROD, "up", *NOW, *(f"--replace=**:{one}::*" for one in ("HostKey", "PinnedImage", "Certificate")))
+    pulumi(
+        PROD, "up", *NOW, *(f"--replace=**:{kind}::*" for kind in ("HostKey", "PinnedImage", "Certificate"))
+    )
     assert servers_of(state(PROD))[0]["hostKey"] in keys
     assert has_user(PROD)
 
@@ -130,7 +132,7 @@ def test_a_copied_file_reaches_neither_the_state_nor_the_servers_of_the_original
 def test_a_rename_changes_no_key_and_no_service() -> None:
     pulumi(PROD, "stack", "rename", LIVE)
     steps = json.loads(pulumi(LIVE, "preview", "--json"))["steps"]
-    changed = {one["urn"].rpartition("::")[2] for one in steps if one["op"] not in ("same", "read")}
+    changed = {step["urn"].rpartition("::")[2] for step in steps if step["op"] not in ("same", "read")}
     assert changed == {"destroy-guard"}
     assert not (ROOT / ".secrets" / LIVE).exists()
 

@@ -57,7 +57,7 @@ def checkout(tmp_path: Path) -> Path:
 
 
 def ci(checkout: Path, *words: str, fails: str = "nothing", user: int = 0) -> tuple[int, list[str], str]:
-    """Its exit status, its lines, and the commands that it ran."""
+    """Return its exit status, its lines, and the commands that it ran."""
     done = subprocess.run(
         [checkout / "bin/bash", checkout / ".ci/run", *words],
         env={"PATH": str(checkout / "bin"), "FAILS": fails, "FAKE_USER": str(user), "HOME": os.devnull},

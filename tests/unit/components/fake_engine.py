@@ -53,7 +53,7 @@ class Registration:
 
     @property
     def plain(self) -> dict[str, Any]:
-        """The inputs with the secrets' values in their places, and without the pickled provider."""
+        """Return the inputs with the secrets' values in their places, and without the pickled provider."""
         value = opened(self.inputs)
         return {key: item for key, item in value.items() if key != "__provider"}
 
@@ -88,39 +88,41 @@ class FakeEngine(mocks.MockMonitor):
         self._lock = threading.Lock()
 
     def __getitem__(self, key: tuple[str, str]) -> Registration:
-        """The one resource of that type and name."""
-        found = [one for one in self.registered.values() if (one.type, one.name) == key]
+        """Return the one resource of that type and name."""
+        found = [resource for resource in self.registered.values() if (resource.type, resource.name) == key]
         assert len(found) == 1, f"{len(found)} resources {key}"
         return found[0]
 
     def of_type(self, *types: str) -> list[Registration]:
-        """All resources of these types, by name."""
-        found = [one for one in self.registered.values() if one.type in types]
-        return sorted(found, key=lambda one: one.name)
+        """Return all resources of these types, by name."""
+        found = [resource for resource in self.registered.values() if resource.type in types]
+        return sorted(found, key=lambda resource: resource.name)
 
     @property
     def outputs(self) -> dict[str, Any]:
-        """The stack's outputs."""
+        """Return the stack's outputs."""
         return self.shown[""]
 
     @property
     def operations(self) -> dict[str, str]:
-        """What is done to each resource behind which a provider stands, by `<type> <name>`."""
+        """Return what is done to each resource behind which a provider stands, by `<type> <name>`."""
         done = {
-            f"{one.type} {one.name}": str(one.operation) for one in self.registered.values() if one.custom
+            f"{resource.type} {resource.name}": str(resource.operation)
+            for resource in self.registered.values()
+            if resource.custom
         }
         if self.previous is not None:
             before = self.previous.registered.items()
-            gone = [one for urn, one in before if urn not in self._found and one.custom]
-            done |= {f"{one.type} {one.name}": "delete" for one in gone}
+            gone = [resource for urn, resource in before if urn not in self._found and resource.custom]
+            done |= {f"{resource.type} {resource.name}": "delete" for resource in gone}
         return done
 
-    def before(self, one: Registration) -> frozenset[str]:
+    def before(self, resource: Registration) -> frozenset[str]:
         """URNs of everything that has to be finished before this resource is touched."""
-        if one.urn not in self._before:
-            ahead = [self.registered[urn] for urn in one.dependencies if urn in self.registered]
-            self._before[one.urn] = one.dependencies.union(*(self.before(other) for other in ahead))
-        return self._before[one.urn]
+        if resource.urn not in self._before:
+            ahead = [self.registered[urn] for urn in resource.dependencies if urn in self.registered]
+            self._before[resource.urn] = resource.dependencies.union(*(self.before(other) for other in ahead))
+        return self._before[resource.urn]
 
     def RegisterResource(self, request: Any) -> Any:  # noqa: N802 -- the engine's protocol
         """Declare: check, plan, and answer with the outputs."""
@@ -142,7 +144,8 @@ class FakeEngine(mocks.MockMonitor):
         known = self.previous.registered if self.previous else {}
         shown = self.previous.shown if self.previous else {}
         state = {
-            urn: {"type": one.type, "outputs": shown.get(urn, one.outputs)} for urn, one in known.items()
+            urn: {"type": resource.type, "outputs": shown.get(urn, resource.outputs)}
+            for urn, resource in known.items()
         }
         if self.previous:
             root = "pulumi:pulumi:Stack"
@@ -164,10 +167,10 @@ class FakeEngine(mocks.MockMonitor):
         return f"urn:pulumi:{self.stack}::{PROJECT}::{within}{type_}::{name}"
 
     def _prior(self, urn: str, request: Any) -> Registration | None:
-        """What the last run left of it, under its URN or one that it had before."""
-        former = [self._urn(one.spec.parentUrn, request.type, request.name) for one in request.aliases]
+        """Return what the last run left of it, under its URN or one that it had before."""
+        former = [self._urn(alias.spec.parentUrn, request.type, request.name) for alias in request.aliases]
         known = self.previous.registered if self.previous else {}
-        found = next((one for one in (urn, *former) if one in known), None)
+        found = next((candidate for candidate in (urn, *former) if candidate in known), None)
         if found is None:
             return None
         self._found.add(found)

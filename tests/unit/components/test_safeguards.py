@@ -52,7 +52,7 @@ def again(
     return run(program, previous=before, stack=name, **how)
 
 
-@pytest.mark.parametrize("path", [one for one in PROVIDERS if not one.endswith(REPLACEABLE)])
+@pytest.mark.parametrize("path", [provider for provider in PROVIDERS if not provider.endswith(REPLACEABLE)])
 def test_a_forced_replacement_is_refused(path: str) -> None:
     module, _, name = path.rpartition(".")
     (failure,) = getattr(importlib.import_module(module), name)().check({}, {DEPLOYED_AS: "it"}).failures
@@ -61,9 +61,9 @@ def test_a_forced_replacement_is_refused(path: str) -> None:
 
 def test_each_provider_learns_that_its_resource_is_deployed_and_stores_nothing_of_it(stacks: Stacks) -> None:
     engine = again(stacks, stacks.deployed(EVERYTHING), EVERYTHING)
-    for one in engine.registered.values():
-        assert (DEPLOYED_AS in one.inputs) == (one.provider_instance is not None), one.urn
-        assert DEPLOYED_AS not in one.checked
+    for resource in engine.registered.values():
+        assert (DEPLOYED_AS in resource.inputs) == (resource.provider_instance is not None), resource.urn
+        assert DEPLOYED_AS not in resource.checked
     assert touched(engine) == {}
 
 
@@ -90,7 +90,7 @@ def test_a_resource_that_was_renamed_in_the_state_is_neither_created_again_nor_d
 
 def test_a_destroy_of_anything_passes_the_guard_first(stacks: Stacks) -> None:
     engine = stacks.deployed({**EVERYTHING, "servers.protect": True})
-    custom = {urn for urn, one in engine.registered.items() if one.custom}
+    custom = {urn for urn, resource in engine.registered.items() if resource.custom}
     assert custom - engine.before(engine[GUARD]) == {engine[GUARD].urn}
     assert (engine[GUARD].protect, stacks.first()[GUARD].protect) == (True, False)
 
@@ -126,7 +126,9 @@ def test_a_targeted_run_removes_no_server_past_the_quorum_guard(stacks: Stacks) 
 
 def test_a_run_that_targets_any_one_type_refuses_a_removal(stacks: Stacks) -> None:
     before = stacks.first(1)
-    for kind in {one.type for one in before.registered.values() if one.provider_instance} - {GUARD[0]}:
+    for kind in {resource.type for resource in before.registered.values() if resource.provider_instance} - {
+        GUARD[0]
+    }:
         with pytest.raises(pulumi.RunError, match="cannot delete sql-demo-any, sql-demo-any-password;"):
             again(stacks, before, {"servers.count": 1, "database.users": []}, targets=frozenset({kind}))
 
@@ -165,5 +167,7 @@ def test_a_destroy_minds_the_settings_of_an_incomplete_run(
 def test_a_renamed_stack_keeps_everything(stacks: Stacks) -> None:
     changes = EVERYTHING | {"monitoring.enabled": False}  # alerts name the stack
     before = run(lambda: deploy(stacks.settings(changes)))
-    before.registered = {urn.replace(":dev::", ":live::"): one for urn, one in before.registered.items()}
+    before.registered = {
+        urn.replace(":dev::", ":live::"): resource for urn, resource in before.registered.items()
+    }
     assert touched(again(stacks, before, changes, "live")) == {" ".join(GUARD): "update"}

@@ -17,7 +17,7 @@ Changes = dict[str, str | None]
 
 @pytest.fixture(autouse=True)
 def installed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """The program that the installed package carries."""
+    """Return the program that the installed package carries."""
     put(tmp_path / "source", {**FILES, "tools/setup": "#!/bin/sh\n"})
     monkeypatch.setattr(carried, "source", lambda: tmp_path / "source")
     return tmp_path / "source"

@@ -197,7 +197,7 @@ def test_the_release_is_downloaded_and_verified_without_any_program(
 
     sums.write_text(f"{'0' * 64}  other.zip\n{digest}  {packed.name}\n")
     assert engine_install._install() == "the official release"
-    assert sorted(one.name for one in (tmp_path / "bin").iterdir()) == sorted(names)
+    assert sorted(path.name for path in (tmp_path / "bin").iterdir()) == sorted(names)
     assert engine_install.step().present()
 
 
