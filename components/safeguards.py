@@ -147,7 +147,7 @@ def _lock(settings: Settings) -> PlainRun | None:
 
 
 def _needed_passwords(settings: Settings, monitor: str) -> list[str]:
-    """Return the outputs with generated passwords of what outlives the stack: existing servers, and a bucket."""
+    """Return the outputs with generated passwords for what outlives the stack: servers or a bucket."""
     stays, section, database = bool(settings.config.servers.existing), settings.backup, settings.database
     backup = stack_outputs({"resources": settings.deployed}).get("backup") or {"ownPassword": False}
     if section.enabled:

@@ -115,7 +115,7 @@ def losses(preview: Mapping[str, Any]) -> list[str]:
 
 
 def resets(user: Mapping[str, Any]) -> str:
-    """Return the changes by SQL that a refresh has marked in a user's state, and that the next `up` undoes."""
+    """Return the changes by SQL that a refresh has marked in a user's state, and the next `up` undoes."""
     words = {"password": "its password is reset", "grants": "its undeclared privileges are revoked"}
     return ", and ".join(words[key] for key in (user.get("outputs") or {}).get("to_reset") or ())
 

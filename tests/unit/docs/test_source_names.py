@@ -23,24 +23,6 @@ FORMER = {
 }
 #: Rewording these would change the images that stacks in the sandbox run.
 IMAGES = "sandbox/images/"
-#: Files that still have such names. Do not add to this list.
-NOT_YET_RENAMED = {
-    "bench/phases.py",
-    "components/safeguards.py",
-    "components/stack.py",
-    "operations/deploy/changes.py",
-    "providers/forced_replacement.py",
-    "settings/default_tls.py",
-    "settings/deployed.py",
-    "settings/existing.py",
-    "settings/running.py",
-    "settings/site_privileges.py",
-    "settings/stored.py",
-    "tests/e2e/test_plain_pulumi.py",
-    "tests/unit/components/fake_engine.py",
-    "tests/unit/components/test_safeguards.py",
-    "tests/unit/tools/test_installs.py",
-}
 
 
 def defined_names(source: str) -> Iterator[tuple[ast.stmt | ast.expr | ast.arg, str]]:
@@ -83,4 +65,4 @@ TELLING = RESOURCE_TYPES  # The former name.
 def test_names_say_what_they_hold_or_do() -> None:
     paths = [path for path in own_files(ROOT) if path.endswith(".py") and not path.startswith(IMAGES)]
     found = {path: unclear_names((ROOT / path).read_text("utf-8")) for path in paths}
-    assert {path: names for path, names in found.items() if names and path not in NOT_YET_RENAMED} == {}
+    assert {path: names for path, names in found.items() if names} == {}
