@@ -164,7 +164,8 @@ def test_a_setting_rolls_through_one_member_at_a_time(outputs: dict[str, Any]) -
         galera_swarm("up")
     assert watch.most_away == 1, watch.states
     # A finished restart is not drift.
-    galera_swarm("run", "pulumi", "refresh", "--preview-only", "--expect-no-changes", "--stack", NAME)
+    drift_check = ["pulumi", "refresh", "--preview-only", "--expect-no-changes", "--suppress-outputs"]
+    subprocess.run([ROOT / "tools" / "run", *drift_check, "--stack", NAME], cwd=ROOT, check=True)
     for member in cluster.members:
         assert cluster.ask(member, "SELECT @@slow_query_log_file") == [("rolled.log",)]
     *_, stopped, started = galera_swarm("logs", "galera-1").split("--- container")
