@@ -19,13 +19,11 @@ _TERMINAL_SECONDS = 0.25
 #: In a log, a line after this much silence shows that the run is alive, and what it waits for.
 _LOG_SECONDS = 30.0
 _CLEAR = "\r\033[K"
-_EXISTS_IN_DOCKER = re.compile(r"\b(service|secret|config|network with name) \S+ already exists")
+_EXISTS_IN_DOCKER = re.compile(r"\b(service|secret|config|network)(?: with name)? ([\w.-]+) already exists")
 _STATE_LACKS_OBJECT = (
-    "\n\nDocker has an object that the state lacks. If you edited or imported the state, return to its copy"
-    " on the servers:\n"
-    "  galera-swarm run pulumi stack rm --force --preserve-config --stack {stack}\n"
-    "  galera-swarm recover-state --stack {stack}\n"
-    "Otherwise remove that object on a manager, and run this again."
+    "\n\nDocker has an object that the state lacks. If you have edited the state, import an export from"
+    " before the edit. Otherwise remove the object, and run this again. A removed service is down until then;"
+    " its volumes stay.\n  galera-swarm docker --stack {stack} {kind} rm {name}"
 )
 _NO_CAUSE = (
     "Pulumi was stopped before it reported a cause, and wrote nothing to stderr. If nobody interrupted it,"
@@ -60,8 +58,8 @@ def failure(verb: str, stack: str, events: RunEvents) -> str:
     log.write_text("".join(f"{line}\n" for line in events.log), "utf-8")
     kept = "; finished steps are kept, and the next run continues from them" * bool(events.finished)
     causes = "\n".join(events.causes()) or _NO_CAUSE
-    if _EXISTS_IN_DOCKER.search(causes):
-        causes += _STATE_LACKS_OBJECT.format(stack=stack)
+    if existing := _EXISTS_IN_DOCKER.search(causes):
+        causes += _STATE_LACKS_OBJECT.format(stack=stack, kind=existing[1], name=existing[2])
     return f"pulumi {verb} failed{kept} (all messages: {log})\n\n{causes}"
 
 

@@ -49,7 +49,7 @@ WORKING = (
     "state repair --yes",
     f"state protect --yes {{user}}; state unprotect --yes --all; {UNCHANGED}",
 )
-#: An edit of the state, and what the error of the next `up` says. The error's commands lead back.
+#: An edit of the state, and what the error of the next `up` says. The error's command leads back.
 REFUSED = (
     ("state taint --yes {user}", "forced replacement"),
     ("state rename --yes {database} renamed", "would delete what is in use"),
@@ -117,16 +117,15 @@ def test_the_error_after_an_edit_of_the_state_names_the_way_back(
 ) -> None:
     up = ("tools/cli", "up", "--yes", f"--stack={STACK}")
     run(*up)  # stores the state's copy
-    before = objects(STACK)
+    before = dict(objects(STACK)).keys()
     run_all(edit, tmp_path)
     error = run(*up, fails=True)
     assert cause in error
-    advice = re.findall(r"(pulumi (?:state|stack) [^`\n]*|galera-swarm recover-state[^`\n]*)", error)
+    advice = re.search(r"(pulumi state|galera-swarm (docker|recover-state)) [^`\n]*", error)
     assert advice, error
-    for command in dict.fromkeys(advice):
-        program, *words = shlex.split(command)
-        start = ("tools/run", "pulumi") if program == "pulumi" else ("tools/cli",)
-        run(*start, *words, "--yes", STACK=STACK)
-    pulumi(STACK, *UNCHANGED.split())
-    assert objects(STACK) == before
+    program, *words = shlex.split(advice[0])
+    start = ("tools/run", "pulumi") if program == "pulumi" else ("tools/cli",)
+    run(*start, *words, *([] if "docker" in words else ["--yes"]), STACK=STACK)
+    run(*up)
+    assert dict(objects(STACK)).keys() == before
     assert_data_and_user_are_there()
