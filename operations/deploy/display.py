@@ -107,7 +107,7 @@ class Display:
     def _state(self) -> str:
         events = self._events
         names = list(events.running.values())
-        more = f" and {len(names) - 3} more" if len(names) > 3 else ""
+        more = f" and {len(names) - 3} more (see --verbose)" if len(names) > 3 else ""
         doing = events.activity or (f"waiting for {', '.join(names[:3])}{more}" if names else "checking")
         return f"{events.finished} resources done; {doing}" if events.finished else doing
 
