@@ -92,6 +92,8 @@ class TestScripts:
 
     @pytest.mark.parametrize("pack", [bytes, gzip.compress, lzma.compress])
     def test_compression_is_detected_by_content(self, shell: Shell, pack: object) -> None:
+        if pack is lzma.compress and not shutil.which("xz"):
+            pytest.skip("the members' images have xz, but this machine does not")
         (shell.data / "dump.sql").write_bytes(pack(b"SELECT 1;\n"))  # type: ignore[operator]
         assert shell.run('unpacked "$data_dir/dump.sql"') == "SELECT 1;"
 
