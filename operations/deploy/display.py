@@ -20,11 +20,13 @@ _TERMINAL_SECONDS = 0.25
 _LOG_SECONDS = 30.0
 _CLEAR = "\r\033[K"
 _EXISTS_IN_DOCKER = re.compile(r"\b(service|secret|config|network)(?: with name)? ([\w.-]+) already exists")
-_STATE_LACKS_OBJECT = (
-    "\n\nDocker has an object that the state lacks. If you have edited the state, import an export from"
-    " before the edit. Otherwise remove the object, and run this again. A removed service is down until then;"
-    " its volumes stay.\n  galera-swarm docker --stack {stack} {kind} rm {name}"
-)
+_STATE_LACKS_OBJECT = """
+
+Docker has an object that the state lacks. If you have edited the state, import an export from before the
+edit, and overwrite the state's copy with it:
+  GALERA_SWARM_NEW_STATE={stack} galera-swarm up --stack {stack}
+Otherwise remove the object, and run this again. A removed service is down until then; its volumes stay.
+  galera-swarm docker --stack {stack} {kind} rm {name}"""
 _NO_CAUSE = (
     "Pulumi was stopped before it reported a cause, and wrote nothing to stderr. If nobody interrupted it,"
     " `dmesg` shows whether this machine ran out of memory."

@@ -53,7 +53,7 @@ WORKING = (
 REFUSED = (
     ("state taint --yes {user}", "forced replacement"),
     ("state rename --yes {database} renamed", "would delete what is in use"),
-    ("state delete --yes --target-dependents {member}", "already exists"),
+    ("state delete --yes --target-dependents {anchor}", "already exists"),
     ("stack rm --yes --force --preserve-config", "recover-state"),
 )
 
@@ -72,7 +72,12 @@ def stack_with_a_row(running_sandbox: None) -> Iterator[None]:
 
 def run_all(commands: str, directory: Path) -> None:
     urns = [urn for urn, _ in objects(STACK)]
-    endings = {"user": ":DatabaseUser::", "database": ":Database::", "member": "service:Service::galera-1"}
+    endings = {
+        "user": ":DatabaseUser::",
+        "database": ":Database::",
+        "member": "service:Service::galera-1",
+        "anchor": "service:Service::network-anchor",
+    }
     values = {name: next(urn for urn in urns if ending in urn) for name, ending in endings.items()}
     for command in commands.split(";"):
         pulumi(STACK, *(word.format(directory=directory, **values) for word in command.split()))
@@ -107,6 +112,17 @@ def test_the_manuals_drift_check_is_quiet_until_a_grant_by_hand() -> None:
 def test_a_database_that_was_deleted_from_the_state_is_adopted_again(tmp_path: Path) -> None:
     before = objects(STACK)
     run_all("state delete --yes --target-dependents {database}; up --yes --skip-preview", tmp_path)
+    assert objects(STACK) == before
+    assert_data_and_user_are_there()
+
+
+def test_an_export_undoes_an_edit_that_a_failed_run_has_copied_to_the_servers(tmp_path: Path) -> None:
+    up = ("tools/cli", "up", "--yes", f"--stack={STACK}")
+    before = objects(STACK)
+    run_all("stack export --file {directory}/old; state delete --yes --target-dependents {member}", tmp_path)
+    assert f"GALERA_SWARM_NEW_STATE={STACK} galera-swarm up" in run(*up, fails=True)
+    pulumi(STACK, "stack", "import", "--file", str(tmp_path / "old"))
+    run(*up, GALERA_SWARM_NEW_STATE=STACK)
     assert objects(STACK) == before
     assert_data_and_user_are_there()
 
