@@ -31,5 +31,5 @@ def test_a_file_that_has_them_keeps_every_byte() -> None:
 
 @pytest.mark.parametrize("settings", ["[]", '{"a": 1,}'])
 def test_a_file_that_cannot_be_read_is_not_replaced(settings: str) -> None:
-    with pytest.raises(ValueError, match=r"JSON object|Expecting"):
+    with pytest.raises(ValueError, match=r"JSON object|Expecting|trailing comma"):
         with_mirrors(settings, [OURS])

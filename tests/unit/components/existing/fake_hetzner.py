@@ -4,6 +4,7 @@ Hetzner's SDK is not among the development packages: Pulumi would download its p
 Where it is installed it is used, and otherwise classes that register the same types.
 """
 
+import asyncio
 import importlib.util
 import json
 import runpy
@@ -89,6 +90,7 @@ def main(mode: str) -> None:
         return servers.enter(settings, entry, sessions)
 
     survey._enter = enter
+    asyncio.set_event_loop(asyncio.new_event_loop())  # Python 3.14 no longer creates one on demand
     pulumi.runtime.set_mocks(hetzner, project="hetzner-galera", stack="prod", preview=mode != "up")
     # The mocks have no server for resource hooks.
     SETTINGS.callbacks = mock.Mock()

@@ -176,8 +176,9 @@ ijv8iqdAWYqccelw5t2bAG+/D0n8eVep2yX/1o756ADvQ/y4lXq7JG1J
 def test_what_openssl_would_not_load_is_refused(given: Given, expected: str, tmp_path: Path) -> None:
     both = tmp_path / "both.pem"
     both.write_text(given.certificate + given.key)
-    with pytest.raises(ssl.SSLError) if expected else contextlib.nullcontext():
-        ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(both)
+    if given is not WITH_SHA1:  # OpenSSL 3.0 refuses to load it, but 3.6 does not
+        with pytest.raises(ssl.SSLError) if expected else contextlib.nullcontext():
+            ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(both)
     found = list(faults(given.certificate, given.key, given.authority, NOW))
     assert [part for part, _ in found] == ["certificate"] * bool(expected)
     assert all(expected in problem for _, problem in found)
