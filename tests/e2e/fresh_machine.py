@@ -123,6 +123,7 @@ def _install(machine: FreshMachine) -> None:
         machine.run(f"set +e; {_BOOT}")
     else:
         machine.run(f"useradd --home-dir ~ --shell /bin/bash {machine.user}; chown {machine.user} ~")
+        machine.run(f"chown {machine.user} /var/cache")  # its XDG_CACHE_HOME
     bundle = git("bundle", "create", "--quiet", "-", "HEAD")
     machine.run(f"cat >bundle; git clone --quiet bundle {CLONE}; rm bundle", user=machine.user, stdin=bundle)
     uncommitted = git("diff", "--binary", "HEAD")
