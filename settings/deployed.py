@@ -14,7 +14,13 @@ from settings import changes, default_tls, existing, running, site_privileges, s
 STACK = "pulumi:pulumi:Stack"
 _READ_STATE = "pulumi:pulumi:readStackResourceOutputs"
 _GUEST = "pulumi-python:dynamic/softlayer:VirtualGuest"
-_RESOURCE_TYPES = {STACK, _GUEST, "pulumi-python:dynamic/ssh:HostKey", changes.RECORD}
+#: The types whose outputs are read, here or by another module.
+_RESOURCE_TYPES = {STACK, _GUEST, "pulumi-python:dynamic/ssh:HostKey", changes.RECORD}.union(
+    running.RESOURCE_TYPES,
+    default_tls.RESOURCE_TYPES,
+    existing.RESOURCE_TYPES,
+    site_privileges.RESOURCE_TYPES,
+)
 
 
 def deployed_resources() -> list[dict[str, Any]]:
@@ -41,12 +47,7 @@ def deployed_resources() -> list[dict[str, Any]]:
     for urn, resource in state.items():
         kind = resource.struct_value.fields["type"].string_value
         stored_outputs: Any = {}
-        # Each module's RESOURCE_TYPES are those that it reads.
-        is_read = (
-            kind
-            in running.RESOURCE_TYPES | default_tls.RESOURCE_TYPES | existing.RESOURCE_TYPES | _RESOURCE_TYPES
-        )
-        if is_read or kind in site_privileges.RESOURCE_TYPES or stored.RESOURCE_URNS.search(urn):
+        if kind in _RESOURCE_TYPES or stored.RESOURCE_URNS.search(urn):
             fields = resource.struct_value.fields["outputs"].struct_value
             stored_outputs = deserialize_properties(fields, keep_internal=True)
         outputs = {name: unwrap_rpc_secret(value) for name, value in stored_outputs.items()}
