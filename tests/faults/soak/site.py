@@ -29,9 +29,6 @@ _SETTINGS = {
     # Only the data disk loses writes in a power cut.
     "backup.to.path": "/var/lib/docker/repository",
 }
-# A power cut needs a filesystem that the kernel can shut down. Most kernels cannot do that with btrfs.
-if not re.search(r" btrfs_(ioctl_)?shutdown\b", Path("/proc/kallsyms").read_text()):
-    _SETTINGS["host.dataDisk.filesystem"] = "ext4"
 #: How long a recovery, or any other step of a round, may take.
 PATIENCE_SECONDS = int(os.environ.get("GALERA_SWARM_SOAK_PATIENCE") or 420)
 _COMMAND_SECONDS = 4 * PATIENCE_SECONDS
@@ -84,6 +81,9 @@ class Site:
         else:
             stack.config = dev_config()
             own = {"servers.hostnamePrefix": stack.name, "cloud.sshKeyFile": str(self.directory / "ssh_key")}
+            # A power cut needs a filesystem that the kernel can shut down. Most cannot do that with btrfs.
+            if not re.search(r" btrfs_(ioctl_)?shutdown\b", Path("/proc/kallsyms").read_text()):
+                own["host.dataDisk.filesystem"] = "ext4"
             for key, value in (self.settings | own).items():
                 stack.set(key, value)
             stack.run("init")
