@@ -19,8 +19,8 @@ from tests.e2e.balancer_clients import balancer_ports
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.cluster import Cluster
 from tests.e2e.full_stack import images_of
-from tests.e2e.galera_stack.test_takeover import checkout_of
 from tests.e2e.ledger import Endpoint, Ledger, connect
+from tests.e2e.releases import checkout_of
 from tests.e2e.stack import dev_config
 from tests.e2e.witness import witnessed
 

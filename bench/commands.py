@@ -28,7 +28,7 @@ from providers.ssh import Session, connect
 from status.live import ask_stack
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.full_stack import images_of
-from tests.e2e.galera_stack.test_takeover import IMAGES, checkout_of
+from tests.e2e.releases import IMAGES, checkout_of
 from tests.e2e.stack import ROOT, Stack
 from tools.checkout import BIN, BUILT_PLUGINS, PULUMI_HOME
 

@@ -52,6 +52,7 @@ def _members(*scripts: str) -> str:
 
 
 _AGENT = "services/backup/ services/agent_common/ tests/e2e/galera_service/backups.py"
+_FAKE_CLOCKS = "tests/e2e/galera_service/faketime/ tests/e2e/galera_service/degraded_backups.py"
 _BACKUP = "components/backup/ providers/backup operations/backup/"
 _PARTIAL = " ".join(
     f"{package}/{name}.py"
@@ -151,7 +152,7 @@ MODULES = (
     Module("galera_service/backup_bucket", 3, 2, _AGENT),
     Module("galera_service/backup_uploads", 3, 32, _AGENT),
     Module("galera_service/backup_continuity", 11, 29, _AGENT),
-    Module("galera_service/backup_degraded", 8, 34, "services/backup/ tests/e2e/galera_service/faketime/"),
+    Module("galera_service/backup_degraded", 8, 34, f"services/backup/ {_FAKE_CLOCKS}"),
     Module("galera_service/clock_jumps", 7, 38, "services/backup/backup_agent/clocks.py"),
     Module(
         "galera_service/backup_exact",
@@ -186,7 +187,12 @@ MODULES = (
     ),
     Module("galera_service/datacenters", 3, 22, _DATACENTERS),
     Module("galera_service/schema_sync", 1, 0, _members("server/schema_sync")),
-    Module("galera_service/disk_states", 19, 9, f"{_RECOVERY} operations/galera/"),
+    Module(
+        "galera_service/disk_states",
+        19,
+        9,
+        f"{_RECOVERY} operations/galera/ tests/e2e/galera_service/disk_states.py",
+    ),
     Module("galera_service/parked_states", 5, 29, f"{_RECOVERY} operations/galera/"),
     Module(
         "galera_service/donor", 9, 6, _members("transfer/donor", "transfer/wsrep_sst", "supervision/work")
@@ -209,7 +215,8 @@ MODULES = (
         "galera_service/mixed_versions",
         3,
         7,
-        f"{_members('peers/exchange', 'election/table.sh')} components/galera/script_",
+        f"{_members('peers/exchange', 'election/table.sh')} components/galera/script_"
+        " tests/e2e/galera_service/script_versions.py",
     ),
     Module("galera_service/dashboards", 2, 10, _MONITORING),
     Module("galera_service/monitoring", 12, 10, f"{_MONITORING} status/alerts.py"),
@@ -226,7 +233,7 @@ MODULES = (
     ),
     Module("galera_service/replication_members", 4, 19, _PRIMARY),
     Module("galera_service/replication_copy", 4, 21, _COPY),
-    Module("galera_service/rules", 5, 13, _ALERTS),
+    Module("galera_service/rules", 5, 13, f"{_ALERTS} tests/e2e/galera_service/alert_cases.py"),
     Module("galera_service/server_rules", 1, 34, f"{_ALERTS} client/server_ components/host/shell/priority"),
     Module(
         "galera_service/schema_change",
@@ -292,7 +299,13 @@ MODULES = (
     Module("galera_stack/lost_server", 9, 2, f"{_HOSTS} {_SWARM}", "spine"),
     Module("galera_stack/network_options", 1, 13, "components/overlay_network.py tools/plugins/docker/"),
     Module("galera_stack/spine", 9, 0, f"{_SWARM} components/galera/ providers/galera/ settings/", "spine"),
-    Module("galera_stack/takeover", 48, 4, f"__main__.py components/ providers/ {_AGENT}", alone=True),
+    Module(
+        "galera_stack/takeover",
+        48,
+        4,
+        f"__main__.py components/ providers/ {_AGENT} tests/e2e/releases.py",
+        alone=True,
+    ),
     Module("galera_stack/trouble", 6, 14, f"{_HOSTS} providers/softlayer/ sandbox/"),
     Module("galera_stack/upgrade", 12, 6, f"{_members('server/upgrade')} providers/galera/upgrade_path.py"),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
@@ -303,7 +316,8 @@ MODULES = (
         "existing_repairs",
         8,
         25,
-        "components/preflight/lost.py settings/existing.py components/host/shell/disk_grow.sh",
+        "components/preflight/lost.py settings/existing.py components/host/shell/disk_grow.sh"
+        " tests/e2e/existing_site.py",
     ),
     Module("production_example", 7, 26, "Pulumi.prod.yaml.example tests/production_example.py"),
     Module("ended_program", 2, 20, "providers/ssh/key_server.py"),
@@ -314,9 +328,17 @@ MODULES = (
     Module("services/aerospike", 12, 32, "components/aerospike/ providers/aerospike/ services/aerospike/"),
     Module("services/alerts", 14, 11, _MONITORING),
     Module("services/backup_copy", 6, 20, "operations/backup/copy providers/backup/password.py"),
-    Module("services/clone", 5, 18, "components/backup/ commands/backups.py"),
+    Module(
+        "services/clone", 5, 18, "components/backup/ commands/backups.py tests/e2e/services/stack_commands.py"
+    ),
     Module("services/consul", 5, 7, _CONSUL, "services"),
-    Module("services/dev_full", 20, 27, "components/stack.py status/ Pulumi.dev-full.yaml", alone=True),
+    Module(
+        "services/dev_full",
+        20,
+        27,
+        "components/stack.py status/ Pulumi.dev-full.yaml tests/e2e/full_stack.py",
+        alone=True,
+    ),
     Module("services/diagnosis", 7, 22, _DIAGNOSIS),
     Module("services/etcd", 8, 7, f"{_ETCD} operations/etcd/", "services"),
     Module("services/renewal", 7, 8, "providers/pki/", "services"),
@@ -339,7 +361,7 @@ MODULES = (
         alone=True,
         browser=True,
     ),
-    Module("address/connect", 2, 18, "operations/connect/", "address"),
+    Module("address/connect", 2, 18, "operations/connect/ tests/e2e/address/driver", "address"),
     Module("address/patch", 5, 17, _PATCH, "address"),
     Module("address/virtual_ip", 4, 17, _VIRTUAL_IP, "address"),
     Module(
@@ -361,7 +383,12 @@ MODULES = (
         "operations/repair/engines operations/repair/restarts components/host/shell/manager_restart",
     ),
     Module("firewall_flush", 5, 34, "components/host/shell/firewall components/host/shell/priority"),
-    Module("rejoin", 16, 33, "operations/repair/nodes operations/repair/rejoin client/server_"),
+    Module(
+        "rejoin",
+        16,
+        33,
+        "operations/repair/nodes operations/repair/rejoin client/server_ tests/e2e/rejoin_steps.py",
+    ),
     Module("rejoin_existing", 8, 40, "operations/repair/rejoin.py"),
     Module("rejoin_disk", 1, 34, "components/host/shell/reset.sh components/host/shell/survey.sh"),
     Module("server_checks", 6, 34, "client/server_ components/host/shell/survey.sh operations/doctor/"),

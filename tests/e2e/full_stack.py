@@ -1,5 +1,7 @@
 """The stack of `Pulumi.dev-full.yaml` under another name, with its images ready first."""
 
+import re
+import subprocess
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
@@ -29,3 +31,21 @@ def images_of(config: Mapping[str, Any]) -> tuple[str, ...]:
     settings = parse(config, "dev-full", ROOT)
     assert isinstance(settings, Settings), settings
     return settings.images
+
+
+#: What `status` shows for a service that is degraded.
+DEGRADED = re.compile(
+    r"does not answer|unreachable|not running|no leader|unhealthy|learner|apart|answers [45]\d\d|starting"
+    r"|\bnone\b|\b0/[1-9]|NOSPACE|CORRUPT|expired|renewal due|not seen"
+)
+
+
+def status(stack: Stack) -> subprocess.CompletedProcess[str]:
+    """`make status` of the stack."""
+    command = [str(ROOT / "tools" / "run"), "python", "-m", "status", "--stack", stack.name]
+    return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120, check=False)
+
+
+def is_whole(shown: subprocess.CompletedProcess[str]) -> bool:
+    """All members are Synced, and no other service is degraded."""
+    return shown.returncode == 0 and not DEGRADED.search(shown.stdout)

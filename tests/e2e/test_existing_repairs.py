@@ -7,12 +7,9 @@ The tests run in order.
 import json
 import os
 import re
-import shlex
 import subprocess
-import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -21,13 +18,13 @@ import pytest
 from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.layout import checkout_layout
 from sandbox.nodes.plain import plain_servers
-from tests.e2e.cloud import docker, kill_servers, sandbox
-from tests.e2e.ledger import Endpoint, Ledger, ask, endpoints_of, synced, wsrep
+from tests.e2e.cloud import kill_servers, sandbox
+from tests.e2e.existing_site import NAME, Site
+from tests.e2e.ledger import Ledger, ask, synced, wsrep
 from tests.e2e.stack import ROOT, Stack, await_condition, dev_config
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
-NAME = "test-repairs"
 MACHINES = ("db-1", "db-2", "db-3", "db-4")
 ALL = (*MACHINES, "spare")
 UP = "galera-swarm up"
@@ -37,62 +34,6 @@ def printed(page: str, heading: str) -> list[str]:
     """Return the blocks of commands in one section of the manual."""
     section = (ROOT / "docs" / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
-
-
-@dataclass
-class Site:
-    """entries: of the machines, by the names that they have at first."""
-
-    file: Stack
-    entries: dict[str, dict[str, Any]]
-
-    def configure(self, *names: str, **machines: str) -> None:
-        """machines: for `db_2`, the machine that takes the place of db-2."""
-        listed = [self.entries[machines.get(name.replace("-", "_"), name)] | {"name": name} for name in names]
-        self.file.set("servers.existing", listed)
-
-    def run(self, commands: str, status: int = 0) -> str:
-        program = f'{shlex.quote(sys.executable)} -m galera_swarm "$1" --stack {self.file.name} "${{@:2}}"'
-        done = subprocess.run(
-            ["bash", "-ec", f"galera-swarm() {{ {program}; }}\n{commands}"],
-            cwd=ROOT,
-            env={**os.environ, "GALERA_SWARM_BACKEND": "file"},
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        assert done.returncode == status, f"{commands}: {done.stdout}\n{done.stderr}"
-        return done.stdout + (done.stderr if status else "")
-
-    def container(self, machine: str) -> str:
-        layout = checkout_layout()
-        return layout.container(plain_servers(Docker(), layout)[f"{NAME}-{machine}"].guest_id)
-
-    def on(self, machine: str, command: str) -> str:
-        return docker("exec", self.container(machine), "sh", "-c", f'sudo() {{ "$@"; }}; {command}')
-
-    def members(self) -> tuple[list[Endpoint], str]:
-        outputs = json.loads(self.run("galera-swarm output --json --show-secrets"))
-        return endpoints_of(outputs), outputs["databaseRootPassword"]
-
-    def containers(self, *machines: str) -> list[str]:
-        return [
-            self.on(machine, "docker ps -q --filter name=galera- --filter name=balancer")
-            for machine in machines
-        ]
-
-    def start(self, machine: str) -> None:
-        docker("start", self.container(machine))
-        self.on(machine, "timeout 300 sh -c 'until docker version >/dev/null 2>&1; do sleep 1; done'")
-
-    def assert_members(self, *numbers: int, rows: list[int]) -> None:
-        members, password = self.members()
-        assert [member.member for member in members] == [f"galera-{number}" for number in numbers]
-        assert synced(members, password)
-        for member in members:
-            assert ask(member, password, "SELECT id FROM demo.kept ORDER BY id") == [(row,) for row in rows]
-        assert "would change nothing" in self.run("galera-swarm preview")
 
 
 def add_machines(key: Path) -> dict[str, dict[str, Any]]:

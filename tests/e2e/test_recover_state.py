@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.cloud import sandbox
-from tests.e2e.galera_stack.test_takeover import checkout_of
+from tests.e2e.releases import checkout_of
 from tests.e2e.stack import ROOT, Stack, dev_config
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]

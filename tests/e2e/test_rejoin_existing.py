@@ -15,8 +15,8 @@ from settings.model.backup import Backup
 from settings.model.database import Database
 from tests.e2e.broken_servers import HUNG, LOCKED
 from tests.e2e.cloud import bring_images, sandbox
+from tests.e2e.rejoin_steps import TABLE_FILE, assert_three_managers, await_rows, cause, run, write
 from tests.e2e.stack import EngineRun, dev_config
-from tests.e2e.test_rejoin import TABLE_FILE, assert_three_managers, await_rows, cause, run, write
 from tests.faults.soak.site import Server, Site
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]

@@ -1,8 +1,7 @@
 """Network partitions between one server and the other two."""
 
 import time
-from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Iterable
 
 import pymysql
 import pytest
@@ -13,29 +12,10 @@ from tests.e2e.ledger import connect
 from tests.e2e.stack import await_condition
 from tests.e2e.witness import witnessed
 from tests.faults.overlay import await_direct_links
+from tests.faults.partitions import apart
 
 #: The first test of a mode waits for its stack, and for images where they have to be built.
 pytestmark = [pytest.mark.faults, pytest.mark.timeout(2700)]
-
-
-@contextmanager
-def apart(cluster: Cluster, lonely: Member, once: str = "true") -> Iterator[None]:
-    """Nothing passes between one server and the others; this machine still reaches all.
-
-    once: the shell command on that server that has to succeed first.
-    """
-    cluster.on(lonely, f"for turn in $(seq 1200); do {once} && exit; sleep 0.05; done; exit 1")
-    others = [member for member in cluster.members if member is not lonely]
-    rules = [
-        f"{chain} {side} {m.endpoint.host} -j DROP"
-        for m in others
-        for chain, side in (("INPUT", "-s"), ("OUTPUT", "-d"))
-    ]
-    cluster.on(lonely, " && ".join(f"iptables -w -I {rule}" for rule in rules))
-    try:
-        yield
-    finally:
-        cluster.on(lonely, "; ".join(f"iptables -w -D {rule}" for rule in rules))
 
 
 @pytest.mark.parametrize("seconds", [8, 30])

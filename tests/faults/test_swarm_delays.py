@@ -11,7 +11,7 @@ from components.load_balancer.config import WRITER_PORT
 from tests.e2e.cluster import Cluster, Member, of_service
 from tests.e2e.ledger import Endpoint
 from tests.e2e.witness import witnessed
-from tests.faults.test_network import apart
+from tests.faults.partitions import apart
 
 pytestmark = [pytest.mark.faults, pytest.mark.timeout(3600)]
 

@@ -2,7 +2,8 @@
 
 import re
 
-from tests.e2e.galera_service.test_rules import CASES, RULES
+from tests.e2e.alarms import RULES
+from tests.e2e.galera_service.alert_cases import CASES
 
 
 def test_each_rule_has_a_case() -> None:

@@ -3,8 +3,9 @@
 import shutil
 import socket
 import subprocess
-from collections.abc import Sequence
-from contextlib import ExitStack, suppress
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from sandbox.api.driver import NodeSpec
@@ -144,3 +145,16 @@ class VirtualMachine(MemoryDriver):
             self._cleanup.callback((room / name).unlink)
         _run("mke2fs", "-q", "-t", "ext4", "-d", tree, room / "root.raw")
         shutil.rmtree(tree)
+
+
+#: Above the addresses of the sandbox's own guests, and below those of its plain servers.
+HOST_NUMBER = 199
+#: Longer than the 90 s that systemd waits for a device by default.
+DISK_DELAY_SECONDS = 100
+
+
+@contextmanager
+def timed(what: str) -> Iterator[None]:
+    begun = time.monotonic()
+    yield
+    print(f"\n{what}: {time.monotonic() - begun:.0f} s", flush=True)

@@ -21,11 +21,18 @@ from sandbox.nodes.plain import PlainServer, Shape
 from sandbox.nodes.progress import Progress
 from settings.model.database import Database
 from tests.e2e.cloud import bring_images, sandbox_up
+from tests.e2e.existing_site import Site
 from tests.e2e.ledger import ask, synced
 from tests.e2e.stack import ROOT, Stack, await_condition, dev_config
-from tests.e2e.test_existing_repairs import Site
-from tests.vm.machine import BOOT_SECONDS, QEMU, VirtualMachine, is_open
-from tests.vm.test_vm import DISK_DELAY_SECONDS, HOST_NUMBER, timed
+from tests.vm.machine import (
+    BOOT_SECONDS,
+    DISK_DELAY_SECONDS,
+    HOST_NUMBER,
+    QEMU,
+    VirtualMachine,
+    is_open,
+    timed,
+)
 from tools.install import packages
 
 pytestmark = [pytest.mark.vm, pytest.mark.timeout(5400)]

@@ -23,19 +23,23 @@ from settings.model.database import Database
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.ledger import ask, endpoints_of, synced
 from tests.e2e.stack import Stack, await_condition, dev_config
-from tests.vm.machine import BOOT_SECONDS, QEMU, VirtualMachine, is_open
+from tests.vm.machine import (
+    BOOT_SECONDS,
+    DISK_DELAY_SECONDS,
+    HOST_NUMBER,
+    QEMU,
+    VirtualMachine,
+    is_open,
+    timed,
+)
 from tools.install import packages
 
 pytestmark = [pytest.mark.vm, pytest.mark.timeout(5400)]
 
 NAME = "test-vm"
-#: Above the addresses of the sandbox's own guests, and below those of its plain servers.
-HOST_NUMBER = 199
 #: systemd-resolved listens there on every interface, from early in a boot.
 LLMNR = 5355
 PORTS = (*range(1, 1025), 2375, 2376, 2377, 3306, 4444, 4567, 4568, LLMNR, 7946, 9200)
-#: Longer than the 90 s that systemd waits for a device by default.
-DISK_DELAY_SECONDS = 100
 
 
 @dataclass
@@ -76,13 +80,6 @@ class Site:
         with ThreadPoolExecutor(128) as pool:
             answers = pool.map(lambda port: is_open(self.public_ip, port), PORTS)
         return [port for port, answer in zip(PORTS, answers, strict=True) if answer]
-
-
-@contextmanager
-def timed(what: str) -> Iterator[None]:
-    begun = time.monotonic()
-    yield
-    print(f"\n{what}: {time.monotonic() - begun:.0f} s", flush=True)
 
 
 @contextmanager

@@ -13,14 +13,13 @@ import pytest
 
 from settings.model.database import Database
 from settings.model.load_balancer import LoadBalancer
+from tests.e2e.address.driver_programs import DRIVERS, connector_j, needs
 from tests.e2e.address.site import ADDRESS, Site
 from tests.e2e.cloud import docker
 from tests.e2e.stack import await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(2400)]
 
-DRIVERS = Path(__file__).with_name("drivers")
-CONNECTOR_J = "org.mariadb.jdbc:mariadb-java-client:3.5.6"
 SQLALCHEMY = "SQLAlchemy==2.0.44"
 QUERY = (
     "SELECT CONCAT_WS(' ', CURRENT_USER(), DATABASE(), @@wsrep_node_name,"
@@ -29,31 +28,11 @@ QUERY = (
 )
 
 
-def needs(*programs: str) -> None:
-    if missing := [name for name in programs if not shutil.which(name)]:
-        pytest.skip(f"{' and '.join(missing)} is not installed")
-
-
 def mariadb(room: Path, printed: str) -> Sequence[str]:
     (room / "client.cnf").write_text(printed)
     place = ["--network=host", f"--volume={room}:/app:ro", "--workdir=/app", "--entrypoint=mariadb"]
     client = ["--defaults-extra-file=client.cnf", "--password", "-NBe", QUERY]
     return ["docker", "run", "--rm", "-i", *place, Database().effective_image, *client]
-
-
-def connector_j(room: Path) -> str:
-    needs("mvn", "java")
-    if not list(room.glob("*.jar")):
-        fetch = [
-            "mvn",
-            "-q",
-            "-B",
-            "dependency:copy",
-            f"-Dartifact={CONNECTOR_J}",
-            f"-DoutputDirectory={room}",
-        ]
-        subprocess.run(fetch, cwd=room, timeout=600, check=True)
-    return str(next(room.glob("*.jar")))
 
 
 def jdbc(room: Path, printed: str) -> Sequence[str]:

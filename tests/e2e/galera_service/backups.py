@@ -24,6 +24,7 @@ from settings.model.backup import Backup
 from settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import NOTES, SERVICE, Ledger, Members, docker, eventually
+from tests.e2e.galera_service.random_sql import rows
 from tests.member_scripts import program_dir
 
 SCRIPTS = SERVICE.parent / "backup"
@@ -378,3 +379,9 @@ def restored(
         resumes=resumes,
     )
     assert members.uuid(2) == uuid
+
+
+def run(pair: Members, *statements: str, n: int = 1) -> None:
+    with pair.connection(n, 120) as connection:
+        for statement in statements:
+            rows(connection, statement)

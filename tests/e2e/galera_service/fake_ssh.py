@@ -11,9 +11,10 @@ from typing import Any, cast
 import pytest
 
 import client.members
+from client.hosts import Host
 from client.members import Member
 from client.outputs import Outputs
-from providers.ssh import Completed, Session, Target
+from providers.ssh import Completed, Login, Session, Target
 from tests.e2e.galera_service.members import Members
 
 
@@ -55,3 +56,13 @@ def fake_stack(members: Members, patch: pytest.MonkeyPatch, *operations: ModuleT
     return cast(
         "Outputs", {"database": {"endpoints": [{"member": member.name, "port": 3306} for member in found]}}
     )
+
+
+class FakeHost(Host):
+    """Runs commands here, in place of `ssh`."""
+
+    def openssh(self, command, *, terminal=False):
+        return nullcontext(["bash", "-c", command])
+
+
+FAKE_HOST = FakeHost(name="db-1", login=Login(address="here"), members={})

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from settings.model.wordpress import WordPress
-from tests.e2e.address.test_connect import DRIVERS, connector_j, needs
+from tests.e2e.address.driver_programs import DRIVERS, connector_j, needs
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import Members
 

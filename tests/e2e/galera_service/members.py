@@ -338,3 +338,7 @@ class Ledger:
         for n in numbers:
             have = {str(row[0]) for row in self.members.sql(n, "SELECT id FROM ledger.rows_")}
             assert wanted <= have, f"galera-{n} lost {len(wanted - have)} of {len(wanted)} acknowledged rows"
+
+
+def found_again(members: Members) -> None:
+    docker("network", "connect", "--alias", f"{members.prefix}-peers", members.prefix, members.name(1))

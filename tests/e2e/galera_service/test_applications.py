@@ -18,11 +18,11 @@ from operations.drill.ledger import is_alive
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, docker, eventually
 from tests.e2e.galera_service.stalls import health
+from tests.e2e.galera_service.toolkit_image import TOOLKIT
 from tests.e2e.ledger import ask, connect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
-TOOLKIT = "galera-swarm-percona-toolkit"
 WRITER_PORT, READER_PORT = 6446, 6447
 PASSWORD = "of-the-test"
 #: Longer than every step against a stall that pauses the cluster, and than a handover after the first step.

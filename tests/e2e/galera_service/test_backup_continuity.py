@@ -19,11 +19,10 @@ from settings.model.backup import Backup
 from settings.model.database import Database
 from tests.e2e.alarms import Diary
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.backups import BESIDE, PASSWORD, Agents, writing
+from tests.e2e.galera_service.backups import BESIDE, PASSWORD, Agents, run, writing
 from tests.e2e.galera_service.members import Members, docker
 from tests.e2e.galera_service.random_sql import rows
-from tests.e2e.galera_service.test_backup_proof import run
-from tests.e2e.galera_service.test_schema_change import TOOLKIT
+from tests.e2e.galera_service.toolkit_image import TOOLKIT
 from tests.e2e.galera_service.watching import Watching
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1200)]

@@ -16,11 +16,10 @@ from bench.backups import watched
 from settings.model.backup import Backup
 from settings.model.database import Database
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.backups import BESIDE, Agents, last_gtid
+from tests.e2e.galera_service.backups import BESIDE, Agents, last_gtid, run
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.galera_service.random_sql import NAMES, Dice, everything, quoted, rows
-from tests.e2e.galera_service.test_backup_proof import run
 from tests.unit.galera_swarm.repository import released
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1500)]

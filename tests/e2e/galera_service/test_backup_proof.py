@@ -17,8 +17,8 @@ import pytest
 from operations.backup import restore as restore_module
 from operations.backup.target import planned
 from operations.errors import OperationError
-from tests.e2e.galera_service.backups import Agents, backed_up_pair, last_gtid, restored
-from tests.e2e.galera_service.members import Members, docker
+from tests.e2e.galera_service.backups import Agents, backed_up_pair, last_gtid, restored, run
+from tests.e2e.galera_service.members import docker
 from tests.e2e.galera_service.random_sql import rows
 from tests.e2e.restore_points import restore_point
 from tools.errors import PartlyDoneError
@@ -31,12 +31,6 @@ def agents(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequ
     with backed_up_pair(tmp_path_factory.mktemp("proof"), request) as made:
         run(made.members, "CREATE DATABASE r", "CREATE TABLE r.t (id INT PRIMARY KEY, v TEXT)")
         yield made
-
-
-def run(pair: Members, *statements: str, n: int = 1) -> None:
-    with pair.connection(n, 120) as connection:
-        for statement in statements:
-            rows(connection, statement)
 
 
 def test_a_window_is_compared_with_the_next_backup_and_stays_marked_if_it_differs(agents: Agents) -> None:

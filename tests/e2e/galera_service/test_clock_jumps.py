@@ -14,9 +14,8 @@ import pytest
 from operations.backup import archiving
 from operations.backup.target import planned
 from tests.e2e.alarms import Diary
-from tests.e2e.galera_service.backups import Agents, last_gtid
-from tests.e2e.galera_service.members import NOTES
-from tests.e2e.galera_service.test_backup_degraded import (
+from tests.e2e.galera_service.backups import Agents, last_gtid, run
+from tests.e2e.galera_service.degraded_backups import (
     CREATE,
     INSERT,
     PRELOAD,
@@ -24,7 +23,7 @@ from tests.e2e.galera_service.test_backup_degraded import (
     newest_is_the_present,
     prepared,
 )
-from tests.e2e.galera_service.test_backup_proof import run
+from tests.e2e.galera_service.members import NOTES
 from tests.e2e.galera_service.watching import Watching
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1200)]

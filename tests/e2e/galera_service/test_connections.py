@@ -20,10 +20,9 @@ from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.backups import BESIDE, Agents
 from tests.e2e.galera_service.checks import checked
 from tests.e2e.galera_service.conftest import closed_at_the_end
-from tests.e2e.galera_service.fake_ssh import FakeServer, fake_stack
+from tests.e2e.galera_service.fake_ssh import FAKE_HOST, FakeServer, fake_stack
 from tests.e2e.galera_service.followers import Shop, cluster
 from tests.e2e.galera_service.members import Members, docker, eventually
-from tests.e2e.galera_service.test_sql_client import FAKE_HOST
 from tests.e2e.galera_service.watching import Watching
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]

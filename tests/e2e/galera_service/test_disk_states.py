@@ -1,9 +1,7 @@
 """Elections and joins with real data directories in the states that a crash can leave."""
 
-import contextlib
 import re
 import secrets
-import threading
 from collections.abc import Iterator
 
 import pymysql
@@ -14,23 +12,24 @@ from operations.errors import OperationError
 from operations.galera import overrides
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.conftest import closed_at_the_end
-from tests.e2e.galera_service.fake_ssh import fake_stack
+from tests.e2e.galera_service.disk_states import (
+    DATA,
+    SETTINGS,
+    add_five_rows,
+    assert_rows,
+    begin_alter,
+    override,
+    with_table,
+)
 from tests.e2e.galera_service.members import NOTES, STORE_POSITION, Members, eventually
 from tests.e2e.galera_service.small_disks import FILLER, make_room, small_disks
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
-DATA = "/var/lib/mysql"
 NULL = "00000000-0000-0000-0000-000000000000"
 ZERO_UUID = f"sed -i 's/^uuid:.*/uuid: {NULL}/; s/^seqno:.*/seqno: -1/' {DATA}/grastate.dat"
 COPIED = 300_000
 SST = "Proceeding with SST"
-#: A small gcache starts sooner, and slow DDL on all members must not cost the quorum.
-SETTINGS = (
-    "GALERA_GCACHE_MB=16",
-    "GALERA_PROVIDER_OPTIONS=evs.suspect_timeout=PT5S;evs.inactive_timeout=PT15S;"
-    "evs.install_timeout=PT10S;gmcast.peer_timeout=PT6S;",
-)
 
 
 @pytest.fixture(
@@ -51,43 +50,6 @@ def three(shared: Members, request: pytest.FixtureRequest) -> Iterator[Members]:
         print(*(f"--- galera-{n}\n{shared.log(n)[-12000:]}" for n in (1, 2, 3)))
 
 
-def with_table(members: Members, *numbers: int, more: tuple[str, ...] = ()) -> None:
-    members.settings = (*SETTINGS, *more)
-    members.bootstrap(*numbers)
-    members.sql(1, "CREATE OR REPLACE DATABASE d")
-    members.sql(1, "CREATE TABLE d.t (id INT PRIMARY KEY)")
-    members.sql(1, "INSERT INTO d.t SELECT seq FROM d.seq_1_to_1000")
-    assert_rows(members, 1000)
-
-
-def assert_rows(members: Members, count: int) -> str:
-    """Every member has that many rows and the same definition, which is returned."""
-    numbers = sorted(members.started)
-    counts = [members.sql(n, "SET STATEMENT wsrep_sync_wait=1 FOR SELECT COUNT(*) FROM d.t") for n in numbers]
-    assert counts == [((count,),)] * len(numbers)
-    (definition,) = {members.sql(n, "SHOW CREATE TABLE d.t")[0][1] for n in numbers}
-    return str(definition)
-
-
-def add_five_rows(members: Members, n: int) -> None:
-    for row in range(5):
-        members.sql(n, f"INSERT INTO d.t (id) VALUES ({-row})")
-
-
-def begin_alter(members: Members, *numbers: int, work: int = 1_000_000) -> None:
-    """Returns once the statement runs on these members."""
-
-    def alter() -> None:
-        with contextlib.suppress(pymysql.Error):
-            members.sql(numbers[0], f"ALTER TABLE d.t ADD c TEXT AS (SHA2(REPEAT(id, {work}), 512)) STORED")
-
-    threading.Thread(target=alter, daemon=True).start()
-    for n in numbers:
-        eventually(
-            "the table is copied", lambda n=n: "copy to tmp" in str(members.sql(n, "SHOW PROCESSLIST"))
-        )
-
-
 def locally(members: Members, n: int, statement: str) -> None:
     members.root_client(n, f"SET wsrep_on=OFF; {statement}")
 
@@ -99,12 +61,6 @@ def restart_all(members: Members) -> None:
 
 def incidents(members: Members, n: int) -> tuple[Incident, ...]:
     return parse_findings(members.inside(n, f"{PROGRAM} show").splitlines()).incidents
-
-
-def override(members: Members, judge: overrides.Judge, named: str = "", forced: str = "") -> None:
-    with pytest.MonkeyPatch.context() as patch:
-        outputs = fake_stack(members, patch, overrides)
-        overrides.apply_override(outputs, judge, named=named, forced=forced, confirm=lambda _: True)
 
 
 @pytest.mark.parametrize("is_behind", [True, False])

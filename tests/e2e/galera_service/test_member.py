@@ -8,7 +8,7 @@ import urllib.request
 import pytest
 
 from operations.galera.evidence import SCRIPTS
-from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually
+from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually, found_again
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -103,10 +103,6 @@ def torn(members: Members) -> Members:
     for n, gone in ((1, 2), (2, 1), (3, 1)):
         eventually("peers forgotten", lambda n=n, gone=gone: members.log(n).count(" cleaning up ") >= gone)  # type: ignore[misc]
     return members
-
-
-def found_again(members: Members) -> None:
-    docker("network", "connect", "--alias", f"{members.prefix}-peers", members.prefix, members.name(1))
 
 
 def test_a_component_left_behind_with_nothing_to_lose_joins(torn: Members) -> None:

@@ -1,36 +1,14 @@
 """Members with released scripts and with today's in one cluster, as during a rolling restart."""
 
-import io
-import subprocess
-import tarfile
 from pathlib import Path
 
 import pytest
 
 from client.members import QUERY, Answer, parse_answer
-from components.galera.member_files import script_texts
-from tests.e2e.cloud import ROOT
 from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
-from tests.member_scripts import program_dir
+from tests.e2e.galera_service.script_versions import released, shipped
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
-
-
-def released(commit: str, into: Path) -> Path:
-    command = ["git", "archive", f"{commit}:services/galera"]
-    archive = subprocess.run(command, cwd=ROOT, capture_output=True, check=True).stdout
-    with tarfile.open(fileobj=io.BytesIO(archive)) as files:
-        files.extractall(into, filter="data")
-    return program_dir(into)
-
-
-def shipped(into: Path) -> Path:
-    """Today's scripts as a stack gets them, without comments."""
-    for name, text in script_texts("mariadb").items():
-        (into / name).parent.mkdir(parents=True, exist_ok=True)
-        (into / name).write_text(text)
-        (into / name).chmod(0o555)
-    return into
 
 
 def queried(members: Members, n: int) -> Answer:

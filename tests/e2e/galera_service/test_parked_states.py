@@ -5,8 +5,7 @@ from pathlib import Path
 import pytest
 
 from operations.galera import overrides
-from tests.e2e.galera_service.members import NOTES, Members, docker, eventually
-from tests.e2e.galera_service.test_disk_states import (
+from tests.e2e.galera_service.disk_states import (
     DATA,
     SETTINGS,
     add_five_rows,
@@ -15,8 +14,8 @@ from tests.e2e.galera_service.test_disk_states import (
     override,
     with_table,
 )
-from tests.e2e.galera_service.test_member import found_again
-from tests.e2e.galera_service.test_mixed_versions import released
+from tests.e2e.galera_service.members import NOTES, Members, docker, eventually, found_again
+from tests.e2e.galera_service.script_versions import released
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 

@@ -19,7 +19,7 @@ from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.fake_ssh import FakeServer, fake_stack
 from tests.e2e.galera_service.members import Members, eventually
-from tests.e2e.galera_service.test_mixed_versions import released, shipped
+from tests.e2e.galera_service.script_versions import released, shipped
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 

@@ -21,12 +21,12 @@ from tests.e2e.galera_service.backups import BESIDE, Agents, Here
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.galera_service.random_sql import rows
+from tests.e2e.galera_service.toolkit_image import TOOLKIT
 from tests.e2e.galera_service.watching import Watching
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
 MANUAL = (ROOT / "docs/how-to/schema-changes.md").read_text()
-TOOLKIT = "galera-swarm-percona-toolkit"
 ROWS = 1_000_000
 SUMS = "SELECT COUNT(*), SUM(amount), SUM(CRC32(CONCAT_WS(',', id, customer, amount))) FROM shop.orders"
 

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from components.host import priority
-from tests.e2e.galera_service.test_rules import judge
+from tests.e2e.galera_service.alert_cases import judge
 from tests.unit.client.fake_server import Damage, FakeServer
-from tests.unit.client.test_server_checks import HEALTHY, PROBLEMS, WARNINGS, doctor
+from tests.unit.client.server_damage import HEALTHY, PROBLEMS, WARNINGS, doctor
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 

@@ -7,31 +7,19 @@ import select
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import nullcontext, redirect_stderr
+from contextlib import redirect_stderr
 from pathlib import Path
 
 import pytest
 
-from client.hosts import Host
 from operations.errors import OperationError
 from operations.shell import sql
-from providers.ssh import Login
-from tests.e2e.galera_service.fake_ssh import fake_stack
+from tests.e2e.galera_service.fake_ssh import FAKE_HOST, fake_stack
 from tests.e2e.galera_service.members import Members, docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 Run = Callable[..., tuple[int, str]]
-
-
-class FakeHost(Host):
-    """Runs commands here, in place of `ssh`."""
-
-    def openssh(self, command, *, terminal=False):
-        return nullcontext(["bash", "-c", command])
-
-
-FAKE_HOST = FakeHost(name="db-1", login=Login(address="here"), members={})
 
 
 @pytest.fixture

@@ -1,9 +1,7 @@
 """Stacks that released versions deployed, taken over by today's program."""
 
-import io
 import re
 import subprocess
-import tarfile
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -19,21 +17,13 @@ from tests.e2e.cluster import Cluster
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import images_of
 from tests.e2e.ledger import Ledger, ask
+from tests.e2e.releases import IMAGES, checkout_of
 from tests.e2e.restore_points import await_archived, restore_point
 from tests.e2e.stack import ROOT, Stack, await_condition, temporary_stack
 from tests.e2e.witness import witnessed
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(2400)]
 
-#: The images of each release's new stacks, as far as the tests switch services on.
-IMAGES = {
-    "7c108cc": ["mariadb:10.11"],
-    "fdc8343": [
-        *("mariadb:11.8", "haproxy:3.0", "restic/restic:0.18.0", "restic/rest-server:0.13.0"),
-        *("prom/prometheus:v2.53.3", "prom/mysqld-exporter:v0.17.2", "prom/node-exporter:v1.9.0"),
-        "prom/alertmanager:v0.28.1",
-    ],
-}
 IMAGES["fbccfe4"] = IMAGES["fdc8343"]
 IMAGES["39b5e9bc"] = [
     *("mariadb:11.8", "haproxy:3.2", "restic/restic:0.19.1", "restic/rest-server:0.14.0"),
@@ -41,12 +31,6 @@ IMAGES["39b5e9bc"] = [
     *("prom/alertmanager:v0.33.1", "python:3.13-slim"),
 ]
 IMAGES["200fb03f"] = IMAGES["d777852c"] = IMAGES["39b5e9bc"]
-#: 7c108cc asks for a property that SoftLayer may not have, and the sandbox does not.
-ASKED = {
-    "resourceTableId]": "provisionTransaction[guestId]]",
-    'int(entry["resourceTableId"])': 'int(entry["provisionTransaction"]["guestId"])',
-    'entry.get("resourceTableId")': '(entry.get("provisionTransaction") or {}).get("guestId")',
-}
 #: Resources that are changed in place, if at all.
 DEAR = re.compile(
     r"softlayer:|swarm:Node|index/network:Network|index/volume:Volume|galera:ClusterBirth"
@@ -55,22 +39,6 @@ DEAR = re.compile(
 PAUSE_SECONDS = 30.0
 """Longest time without a write while the members restart in turn, on a machine that is busy."""
 _ROWS = "SELECT text FROM kept.t ORDER BY n"
-
-
-def checkout_of(release: str, place: Path) -> Path:
-    """Return the release's own files; its Python packages are today's."""
-    archive = subprocess.run(["git", "archive", release], cwd=ROOT, capture_output=True, check=True).stdout
-    with tarfile.open(fileobj=io.BytesIO(archive)) as files:
-        files.extractall(place, filter="data")
-    if release == "7c108cc":
-        lookup = place / "providers" / "softlayer" / "lookup.py"
-        text = lookup.read_text()
-        for old, new in ASKED.items():
-            assert old in text
-            text = text.replace(old, new)
-        lookup.write_text(text)
-    (place / ".venv").symlink_to(ROOT / ".venv")
-    return place
 
 
 @contextmanager

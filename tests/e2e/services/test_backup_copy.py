@@ -14,7 +14,7 @@ import pytest
 from settings.model.backup import Backup, BackupSource, BackupStore
 from tests.e2e.cloud import bring_images, docker, node_container
 from tests.e2e.restore_points import restore_point
-from tests.e2e.services.test_clone import run, sql
+from tests.e2e.services.stack_commands import run, sql
 from tests.e2e.stack import ROOT, Stack, await_condition, temporary_stack
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]

@@ -4,14 +4,14 @@ The other stack's repository is a copy of this stack's own, which then goes on w
 """
 
 import json
-import subprocess
 from collections.abc import Iterator
 
 import pytest
 
 from settings.model.backup import Backup, BackupSource, BackupStore
 from tests.e2e.cloud import bring_images, docker, node_container
-from tests.e2e.stack import ROOT, Stack, await_condition, temporary_stack
+from tests.e2e.services.stack_commands import run, sql
+from tests.e2e.stack import Stack, await_condition, temporary_stack
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
@@ -33,19 +33,6 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
     ) as made:
         made.up(timeout=1800)
         yield made
-
-
-def run(stack: Stack, *words: str, status: int | None = 0) -> str:
-    """Return what a command prints; its errors if it has to fail. status: None for any."""
-    command = [str(ROOT / "tools/cli"), "--stack", stack.name, *words]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=900, check=False)
-    print(done.stderr + done.stdout)
-    assert status in (None, done.returncode)
-    return done.stderr if status else done.stdout
-
-
-def sql(stack: Stack, statements: str) -> list[str]:
-    return run(stack, "sql", "-e", statements, "demo").split()
 
 
 def on_server(script: str) -> str:

@@ -6,7 +6,6 @@ The tests of this module share one stack and run in order.
 """
 
 import re
-import subprocess
 import time
 from collections.abc import Iterator
 from typing import Any
@@ -19,18 +18,13 @@ from tests.e2e.cluster import Cluster
 from tests.e2e.docker_keys import REACHING
 from tests.e2e.fake_receivers import fake_receivers
 from tests.e2e.figures import Figures
-from tests.e2e.full_stack import full_stack
+from tests.e2e.full_stack import DEGRADED, full_stack, is_whole, status
 from tests.e2e.ledger import Ledger, endpoints_of, synced
 from tests.e2e.neighbour import only_published_ports_answer
-from tests.e2e.stack import ROOT, Stack, await_condition
+from tests.e2e.stack import Stack, await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
-#: What `status` shows for a service that is degraded.
-_UNWELL = re.compile(
-    r"does not answer|unreachable|not running|no leader|unhealthy|learner|apart|answers [45]\d\d|starting"
-    r"|\bnone\b|\b0/[1-9]|NOSPACE|CORRUPT|expired|renewal due|not seen"
-)
 SECONDS_FOR_EVERYTHING = 720.0
 """Longest first `up` on a busy machine; a quiet one has 360 s (`make bench`)."""
 SERVICES = ("etcd", "consul", "loadBalancer", "wordpress", "aerospike", "monitoring")
@@ -56,17 +50,6 @@ def outputs(stack: Stack) -> dict[str, Any]:
     print(f"everything from nothing: {took:.0f} s")
     assert took < SECONDS_FOR_EVERYTHING
     return stack.outputs()
-
-
-def status(stack: Stack) -> subprocess.CompletedProcess[str]:
-    """`make status` of the stack."""
-    command = [str(ROOT / "tools" / "run"), "python", "-m", "status", "--stack", stack.name]
-    return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120, check=False)
-
-
-def is_whole(shown: subprocess.CompletedProcess[str]) -> bool:
-    """All members are Synced, and no other service is degraded."""
-    return shown.returncode == 0 and not _UNWELL.search(shown.stdout)
 
 
 def await_whole(stack: Stack) -> None:
@@ -149,7 +132,7 @@ def test_a_replaced_server_gets_all_that_ran_on_it(
         assert "but unhealthy: backup;" in shown, shown
     # The agents have restarted, and may not have archived the log yet.
     expected = r"(?m)^(backup|restore test|log) +none |but unhealthy: backup;"
-    assert not _UNWELL.search(re.sub(expected, "", shown)), shown
+    assert not DEGRADED.search(re.sub(expected, "", shown)), shown
     if number == 1:
         await_condition(
             "the advice to restore", lambda: "restore --uploads" in status(stack).stdout, timeout=120, every=5

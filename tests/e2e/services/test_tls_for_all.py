@@ -19,8 +19,7 @@ import pytest
 from tests.e2e.cloud import boot_servers, kill_servers, node_container
 from tests.e2e.cluster import Cluster, Member
 from tests.e2e.figures import Figures
-from tests.e2e.full_stack import full_stack
-from tests.e2e.services.test_dev_full import is_whole, status
+from tests.e2e.full_stack import full_stack, is_whole, status
 from tests.e2e.stack import ROOT, Stack, await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]

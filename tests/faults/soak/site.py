@@ -18,7 +18,7 @@ from settings import stack_file
 from tests.e2e.cloud import bring_images, docker
 from tests.e2e.cluster import Cluster
 from tests.e2e.full_stack import images_of
-from tests.e2e.galera_stack.test_takeover import checkout_of
+from tests.e2e.releases import checkout_of
 from tests.e2e.stack import ROOT, Stack, await_condition, dev_config
 
 _SETTINGS = {

@@ -6,30 +6,12 @@ import pytest
 
 from client.server_faults import PATCHING_LABEL, Diagnosis, Remedy
 from client.server_survey import Filesystem, Survey, stuck_tasks
-from providers.swarm.docker_view import SERVER_LABEL, LocalSwarm, Node
+from providers.swarm.docker_view import LocalSwarm
+from tests.unit.client.fake_surveys import HOSTS, OUTPUTS, STOPPED, node, surveys
 
-HOSTS = [{"hostname": n, "nodeId": n.upper(), "address": n, "hostKey": "k k", "member": n} for n in "abc"]
-OUTPUTS = {
-    "access": {"hosts": HOSTS},
-    "servers": [{"hostname": name, "privateIp": name} for name in "abc"],
-    "swarm": {"managers": [*"abc"]},
-}
 PORT = "Bind for 0.0.0.0:3306 failed: port is already allocated"
 FULL = [Filesystem(mount="/d", holds="data", free_kib=0, used_kib=10**7)]
-STOPPED = Survey(root="/d", engine="it is not running")
 AFTER_FULL_DISK = Survey(root="/d", local=LocalSwarm(state="error", error="failed to rejoin cluster"))
-
-
-def node(name: str, **changes) -> Node:
-    ready = {"role": "manager", "state": "ready", "availability": "active", "reachable": True}
-    named = {"node_id": name.upper(), "labels": {SERVER_LABEL: name}, "address": f"{name}:2377"}
-    return Node(hostname="its-owners-name", **ready | named | changes)
-
-
-def surveys(tasks=(), **first_node) -> dict[str, Survey]:
-    seen = Survey(root="/d", nodes=[node("a", **first_node), node("b"), node("c")], tasks=tasks)
-    local = LocalSwarm(state="active", swarm_id="ours")
-    return {name: replace(seen, local=replace(local, node_id=name.upper())) for name in "abc"}
 
 
 def first_is(state: str, node_id: str = "", **more) -> dict[str, Survey]:

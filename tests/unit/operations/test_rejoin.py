@@ -12,7 +12,7 @@ from operations.repair import rejoin
 from providers.ssh import SshError
 from providers.swarm.docker_view import LocalSwarm
 from settings.last_copy import memory_namespace
-from tests.unit.client.test_server_faults import OUTPUTS, STOPPED, surveys
+from tests.unit.client.fake_surveys import OUTPUTS, STOPPED, surveys
 from tools.errors import ToolError
 
 FOREIGN = replace(surveys()["a"], local=LocalSwarm(state="active", swarm_id="theirs"), services={"shop": {}})

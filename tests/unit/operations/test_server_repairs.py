@@ -10,7 +10,7 @@ from client.server_survey import survey
 from operations.repair import drift
 from operations.repair.plan import Plan
 from tests.unit.client.fake_server import NAMES, OUTPUTS, Damage, FakeServer
-from tests.unit.client.test_server_checks import HEALTHY, PROBLEMS, WARNINGS
+from tests.unit.client.server_damage import HEALTHY, PROBLEMS, WARNINGS
 
 CASES = {**PROBLEMS, **WARNINGS, **HEALTHY}
 FLUSHED = Damage({"jump": []})

@@ -1,0 +1,40 @@
+"""Checkouts of released versions, and the images that their stacks need."""
+
+import io
+import subprocess
+import tarfile
+from pathlib import Path
+
+from tests.e2e.stack import ROOT
+
+#: The images of each release's new stacks, as far as the tests switch services on.
+IMAGES = {
+    "7c108cc": ["mariadb:10.11"],
+    "fdc8343": [
+        *("mariadb:11.8", "haproxy:3.0", "restic/restic:0.18.0", "restic/rest-server:0.13.0"),
+        *("prom/prometheus:v2.53.3", "prom/mysqld-exporter:v0.17.2", "prom/node-exporter:v1.9.0"),
+        "prom/alertmanager:v0.28.1",
+    ],
+}
+#: 7c108cc asks for a property that SoftLayer may not have, and the sandbox does not.
+ASKED = {
+    "resourceTableId]": "provisionTransaction[guestId]]",
+    'int(entry["resourceTableId"])': 'int(entry["provisionTransaction"]["guestId"])',
+    'entry.get("resourceTableId")': '(entry.get("provisionTransaction") or {}).get("guestId")',
+}
+
+
+def checkout_of(release: str, place: Path) -> Path:
+    """Return the release's own files; its Python packages are today's."""
+    archive = subprocess.run(["git", "archive", release], cwd=ROOT, capture_output=True, check=True).stdout
+    with tarfile.open(fileobj=io.BytesIO(archive)) as files:
+        files.extractall(place, filter="data")
+    if release == "7c108cc":
+        lookup = place / "providers" / "softlayer" / "lookup.py"
+        text = lookup.read_text()
+        for old, new in ASKED.items():
+            assert old in text
+            text = text.replace(old, new)
+        lookup.write_text(text)
+    (place / ".venv").symlink_to(ROOT / ".venv")
+    return place
