@@ -5,7 +5,6 @@ recorded: every step can be repeated, and an interrupted run starts again from t
 """
 
 import json
-import re
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -109,7 +108,7 @@ class Rejoin:
 
     def reset(self) -> None:
         """Check the other servers, and reset this one. Raises ToolError."""
-        name, root, commands = self.host.name, self.check().root, [*self._recorded_commands()]
+        name, root, commands = self.host.name, self.check().root, self._recorded_commands()
         script = reset_script(name, root, stores=self.reset_docker, disk=self.erase_disk)
         again = f"galera-swarm rejoin --server {name} --stack {self.stack.name}"
         self._run("stopping and resetting Docker", "bash -s", script, f"follow that advice; then: {again}")
@@ -121,16 +120,19 @@ class Rejoin:
         self._run("removing its former tasks", "sh -e", f"{leave}\n{tasks}\n", f"{again} --reset-docker")
         say(f"{name} is reset; `up` now joins it to the swarm")
 
-    def _recorded_commands(self) -> Iterator[tuple[str, str, str]]:
+    def _recorded_commands(self) -> list[tuple[str, str, str]]:
         """Pulumi cannot repeat them itself: its run needs a Docker that answers."""
         own = resources_of(self.host.name, self.stack.resources(show_secrets=True))
-        if not own:
+        commands = [
+            (doing, command, _plain(inputs["stdin"]))
+            for purpose, doing in _REPEATED.items()
+            for inputs in (resource["inputs"] for resource in own)
+            if f": galera-swarm {purpose};" in (command := _plain(inputs.get("create", "")))
+        ]
+        if not commands:
             message = f"the state records no preparation of {self.host.name}; nothing was changed"
             raise ToolError(message, f"galera-swarm up --stack {self.stack.name}")
-        for purpose, doing in _REPEATED.items():
-            for inputs in (resource["inputs"] for resource in own):
-                if re.match(f": galera-swarm {purpose};", command := _plain(inputs.get("create", ""))):
-                    yield doing, command, _plain(inputs["stdin"])
+        return commands
 
     def _run(self, doing: str, command: str, stdin: str, remedy: str) -> None:
         with step(f"{self.host.name}: {doing}"):

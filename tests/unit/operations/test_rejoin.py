@@ -1,5 +1,6 @@
 """`rejoin` runs nothing on a server that the stack cannot do without. The servers are fakes."""
 
+from collections.abc import Callable
 from dataclasses import replace
 from unittest.mock import Mock
 
@@ -8,6 +9,7 @@ import pytest
 from client.hosts import hosts
 from client.members import Answer
 from client.server_survey import Survey
+from components.host.component import _shell
 from operations.repair import rejoin
 from providers.ssh import SshError
 from providers.swarm.docker_view import LocalSwarm
@@ -19,16 +21,22 @@ FOREIGN = replace(surveys()["a"], local=LocalSwarm(state="active", swarm_id="the
 SERVING = {"wsrep_cluster_status": "Primary", "wsrep_local_state_comment": "Synced"}
 
 
-def recorded(server: str, purpose: str) -> dict:
+def released_shell(purpose: str) -> str:
+    """The command line that releases up to 0.6.0 have recorded."""
+    return f': galera-swarm {purpose}; [ "$(id -u)" -eq 0 ] || exec sudo -n bash -s --; exec bash -s --'
+
+
+def recorded(server: str, purpose: str, shell: Callable[[str], str]) -> dict:
     stdin = {"plaintext": f'"{purpose} of {server}"'}
-    inputs = {"triggers": [server], "create": f": galera-swarm {purpose}; bash", "stdin": stdin}
+    inputs = {"triggers": [server], "create": shell(purpose), "stdin": stdin}
     return {"urn": f"urn::{server}-{purpose}", "inputs": inputs}
 
 
 def reset(monkeypatch, ran: list[str], case: dict) -> None:
     seen, outputs = surveys() | case, OUTPUTS | case.get("outputs", {})
     answer = Answer(facts=SERVING | {"wsrep_cluster_size": case.get("size", "3")})
-    state = [recorded(name, step) for name in "ab" for step in ("images", "kept-directory", "preparation")]
+    steps = ("images", "kept-directory", "preparation")
+    state = [recorded(name, step, case.get("shell", _shell)) for name in "ab" for step in steps]
     monkeypatch.setattr(rejoin, "BLIP_SECONDS", 0)
     monkeypatch.setattr(rejoin, "_survey", lambda host: Mock(side_effect=[seen[host.name]])())
     monkeypatch.setattr(rejoin, "query", lambda *_: answer)
@@ -51,6 +59,7 @@ def reset(monkeypatch, ran: list[str], case: dict) -> None:
         ({"a": FOREIGN}, "another swarm, which has the services shop"),
         ({"a": Survey()}, "not prepared"),
         ({"state": []}, "records no preparation"),
+        ({"shell": lambda _: "an unknown command line"}, "records no preparation"),
     ],
 )
 def test_it_refuses(monkeypatch, case, reason) -> None:
@@ -59,7 +68,8 @@ def test_it_refuses(monkeypatch, case, reason) -> None:
     assert not ran
 
 
-def test_it_repeats_only_that_servers_preparation_and_pulls(monkeypatch) -> None:
-    reset(monkeypatch, ran := [], {"a": STOPPED})
+@pytest.mark.parametrize("shell", [_shell, released_shell])
+def test_it_repeats_only_that_servers_preparation_and_pulls(monkeypatch, shell) -> None:
+    reset(monkeypatch, ran := [], {"a": STOPPED, "shell": shell})
     assert "reset_stores=no\nmay_erase=no" in ran[0]
     assert ran[1:-1] == ["preparation of a", "images of a"]
