@@ -20,7 +20,7 @@ from operations.repair.plan import Plan
 from status import after_up
 from tests.unit.commands.fake_cluster import AT, UUID, FakeCluster
 from tests.unit.operations.deploy.fake_stack import FakeStack
-from tests.unit.operations.deploy.test_changes import GUEST, step
+from tests.unit.operations.deploy.plan_steps import GUEST, step
 from tools.terminal.device import Device
 
 _GTID = "1-100-18446744073"

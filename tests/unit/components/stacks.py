@@ -1,5 +1,6 @@
 """The stack of the checkout, and changes to it, deployed to a fake engine."""
 
+import base64
 import json
 from collections.abc import Mapping
 from pathlib import Path
@@ -7,6 +8,7 @@ from typing import Any
 
 from components.stack import deploy
 from settings import Settings, parse
+from settings.model import StackConfig
 from settings.stack_file import read
 from tests.unit.components.fake_engine import FakeEngine, Registration, run
 from tests.unit.components.fake_world import World
@@ -113,3 +115,20 @@ def shown(*resources: Registration) -> set[str]:
 def touched(engine: FakeEngine) -> dict[str, str]:
     """Everything that a deployment does not leave as it is."""
     return {what: how for what, how in engine.operations.items() if how != "same"}
+
+
+def text_of(engine: FakeEngine, name: str) -> str:
+    """Content of a secret file."""
+    return base64.b64decode(engine[SECRET, name].plain["data"]).decode()
+
+
+def text(engine: FakeEngine, type_: str, name: str) -> str:
+    return base64.b64decode(engine[type_, name].plain["data"]).decode()
+
+
+EVERYTHING: dict[str, Any] = {
+    **{f"{name}.enabled": True for name in StackConfig().services},
+    "servers.memoryMb": 16384,
+    "wordpress.adminEmail": "admin@example.com",
+    "wordpress.uploads": {"kind": "volume"},
+}

@@ -11,6 +11,7 @@ import pytest
 
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.fake_wire import Secret
+from tests.unit.components.redeploy import again
 from tests.unit.components.stacks import (
     CONFIG,
     SECRET,
@@ -21,7 +22,6 @@ from tests.unit.components.stacks import (
     numbered,
     touched,
 )
-from tests.unit.components.test_safeguards import again
 
 TOOLS = "pulumi-python:dynamic/backup:BackupTools"
 ON: dict[str, Any] = {

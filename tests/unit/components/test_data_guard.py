@@ -16,11 +16,17 @@ from providers.aerospike.restart_check import NodeCopiesProvider
 from providers.consul.restart_check import ServerRestartCheckProvider
 from providers.etcd.restart_check import EtcdRestartCheckProvider
 from providers.galera.restart_check import MemberCopiesProvider
-from tests.unit.components.aerospike.test_aerospike import text_of
 from tests.unit.components.changed_stack import HOMOGENEOUS, NFS, ONE, RECORDS, S3, VOLUME, changed, restarted
 from tests.unit.components.fake_engine import FakeEngine, run
-from tests.unit.components.stacks import COMMAND, REVISIONS, ROOT_ACCOUNT, SERVICE, Stacks
-from tests.unit.components.test_newer_defaults import EVERYTHING
+from tests.unit.components.stacks import (
+    COMMAND,
+    EVERYTHING,
+    REVISIONS,
+    ROOT_ACCOUNT,
+    SERVICE,
+    Stacks,
+    text_of,
+)
 
 NODE_COPIES = "pulumi-python:dynamic/aerospike:NodeCopies"
 MEMBER_COPIES = "pulumi-python:dynamic/galera:MemberCopies"

@@ -11,8 +11,7 @@ from settings.deployed import deployed_resources
 from settings.stack_file import read
 from tests.unit.components.fake_engine import FakeEngine, run
 from tests.unit.components.stacks import CONFIG, ROOT, SERVICE, Stacks, touched
-from tests.unit.settings.config import WAN_ENVIRONMENT, spoil
-from tests.unit.settings.test_datacenters import NUMBERS, THREE
+from tests.unit.settings.config import NUMBERS, THREE, WAN_ENVIRONMENT, spoil
 
 ONE: dict[str, Any] = {"loadBalancer.enabled": True}
 SEVERAL = {**ONE, "servers.datacenter": None, "servers.datacenters": THREE}

@@ -20,9 +20,9 @@ from components.public import (
 )
 from components.safeguards import OWN_TYPES
 from settings.deployed import deployed_resources
+from tests.unit.components.all_services import EVERYTHING
 from tests.unit.components.fake_engine import FakeEngine, opened, run
 from tests.unit.components.stacks import COMMAND, GUEST, IMAGE, SERVICE, SYNCED, USER, Stacks, touched
-from tests.unit.docs.test_outputs import EVERYTHING
 
 Own = Callable[[Deployment], object]
 DATA = Volume(name="notes", target="/data")

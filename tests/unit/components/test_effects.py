@@ -10,10 +10,9 @@ from settings.effects import RULES, Effect, effect_of
 from tests.e2e.docker_keys import REACHING
 from tests.unit.components.changed_stack import HOMOGENEOUS, NFS, ONE, RECORDS, S3, VOLUME, changed, restarted
 from tests.unit.components.fake_engine import RefusedError
-from tests.unit.components.stacks import GUEST, REVISIONS, Stacks
-from tests.unit.components.test_newer_defaults import EVERYTHING
-from tests.unit.components.test_safeguards import BUCKET
-from tests.unit.settings.test_docker_keys import ELSEWHERE
+from tests.unit.components.redeploy import BUCKET
+from tests.unit.components.stacks import EVERYTHING, GUEST, REVISIONS, Stacks
+from tests.unit.settings.keys_outside_swarm import ELSEWHERE
 
 CONSUL, BACKUP = {"consul.enabled": True}, {**ONE, "backup.enabled": True}
 METRICS = {**ONE, "monitoring.enabled": True, "monitoring.grafana.enabled": True}

@@ -1,9 +1,7 @@
 """Monitoring in the whole program: who is asked, with which rights, and what a running stack feels of it."""
 
-import base64
 import json
 import re
-from datetime import UTC, datetime, timedelta
 from fnmatch import fnmatch
 from typing import Any
 
@@ -13,9 +11,9 @@ import pytest
 from components.monitoring import grafana
 from components.monitoring.config import page_access
 from components.monitoring.messages import alertmanager
-from providers.pki.x509 import Names, new_key, self_signed, signed
 from settings.model.monitoring import Alerts
 from tests.unit.components.fake_engine import FakeEngine
+from tests.unit.components.own_certificate import OWN, OWN_ENDS
 from tests.unit.components.stacks import (
     CONFIG,
     NO_TLS,
@@ -26,9 +24,10 @@ from tests.unit.components.stacks import (
     USER,
     Stacks,
     numbered,
+    text,
     touched,
 )
-from tests.unit.docs.test_docs import anchors
+from tests.unit.docs.pages import anchors
 
 ON: dict[str, Any] = {"monitoring.enabled": True}
 WITH_OTHERS: dict[str, Any] = {
@@ -42,31 +41,10 @@ WITH_OTHERS: dict[str, Any] = {
     "monitoring.password": "hush-of-the-page",
 }
 
-_KEY, _NOW = new_key(), datetime.now(UTC).replace(microsecond=0)
-OWN_ENDS = _NOW + timedelta(days=90)
-_ROOT = self_signed(_KEY, "own", begins=_NOW, ends=OWN_ENDS + timedelta(days=9))
-OWN = {
-    "clients": "optional",
-    "certificate": signed(
-        _KEY,
-        Names(common_name="own", dns_names=("db.test",), addresses=(), usages=("server",)),
-        authority_certificate=_ROOT,
-        authority_key=_KEY,
-        begins=_NOW,
-        ends=OWN_ENDS,
-    ),
-    "serverName": "db.test",
-    "key": _KEY,
-}
-
 
 @pytest.fixture(scope="module")
 def on(stacks: Stacks) -> FakeEngine:
     return stacks.deployed(WITH_OTHERS)
-
-
-def text(engine: FakeEngine, type_: str, name: str) -> str:
-    return base64.b64decode(engine[type_, name].plain["data"]).decode()
 
 
 def asked(engine: FakeEngine) -> dict[str, list[tuple[str, str, str]]]:

@@ -7,11 +7,10 @@ import pytest
 from components.stack import deploy
 from settings import Settings, default_tls, parse, running
 from settings.deployed import deployed_resources
-from settings.model import StackConfig
 from settings.stack_file import read
 from tests.unit.components.fake_engine import run
 from tests.unit.components.fake_wire import opened
-from tests.unit.components.stacks import NO_TLS, ROOT, SERVICE, Stacks, touched
+from tests.unit.components.stacks import EVERYTHING, NO_TLS, ROOT, SERVICE, Stacks, touched
 from tests.unit.settings.config import spoil
 
 CHOSEN: dict[str, Any] = {"loadBalancer.enabled": True, "etcd.enabled": True}
@@ -21,13 +20,6 @@ OLD = {
     "database.image": "mariadb:10.11",
     "etcd.image": "quay.io/coreos/etcd:v3.6.6",
     "loadBalancer.image": "haproxy:2.6",
-}
-
-EVERYTHING: dict[str, Any] = {
-    **{f"{name}.enabled": True for name in StackConfig().services},
-    "servers.memoryMb": 16384,
-    "wordpress.adminEmail": "admin@example.com",
-    "wordpress.uploads": {"kind": "volume"},
 }
 
 

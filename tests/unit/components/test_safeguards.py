@@ -17,39 +17,20 @@ from providers import forced_replacement
 from providers.destroy_guard import PASSWORDS_STORED, DestroyGuardProvider, DestroyRefusedError
 from providers.forced_replacement import DEPLOYED_AS
 from settings.changes import RECORD
-from settings.deployed import deployed_resources, first_name
-from tests.unit.components.fake_engine import FakeEngine, opened, run
+from tests.unit.components.all_services import EVERYTHING
+from tests.unit.components.fake_engine import opened, run
+from tests.unit.components.redeploy import BUCKET, S3, again
 from tests.unit.components.stacks import GUEST, ROOT, Stacks, touched
-from tests.unit.docs.test_outputs import EVERYTHING
 
 GUARD = "pulumi-python:dynamic/stack:DestroyGuard", "destroy-guard"
 REPLACEABLE = ("HostKeyProvider", "PinnedImageProvider", "CertificateProvider")
 PROVIDERS = (ROOT / "tests/unit/providers/stored_providers.txt").read_text().split()
-S3 = {
-    "kind": "s3",
-    "endpoint": "https://s3.example.com",
-    "bucket": "kept",
-    "accessKey": "a",
-    "secretKey": "b",
-}
-BUCKET = {"backup.enabled": True, "backup.to": S3}
 
 
 @pytest.fixture(autouse=True)
 def _new_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(forced_replacement, "_expected", set())
     monkeypatch.setattr(forced_replacement, "_THIS_RUN", "another")
-
-
-def again(
-    stacks: Stacks, before: FakeEngine | None, changes: dict[str, Any], name: str = "dev", **how: Any
-) -> FakeEngine:
-    def program() -> None:
-        found = deployed_resources()
-        settings = replace(stacks.settings(changes), stack=name, deployed=found, is_state_read=True)
-        deploy(replace(settings, renamed_from=first_name(found)))
-
-    return run(program, previous=before, stack=name, **how)
 
 
 @pytest.mark.parametrize("path", [provider for provider in PROVIDERS if not provider.endswith(REPLACEABLE)])

@@ -1,7 +1,5 @@
 """The examples of docs/how-to/any-container.md are programs: run as written, on the engine of the tests."""
 
-import re
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -10,11 +8,7 @@ from components.offer import show_offer
 from components.stack import deploy
 from tests.unit.components.fake_engine import FakeEngine, run
 from tests.unit.components.stacks import RUNNING, SECRET, SERVICE, Stacks
-
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "how-to" / "any-container.md"
-EXAMPLES = re.findall(
-    r"```python\n(.*?)```", PAGE.read_text().partition("## In a program of your own")[0], re.DOTALL
-)
+from tests.unit.docs.pages import CONTAINER_EXAMPLES, CONTAINER_PAGE
 
 
 @pytest.fixture(scope="module")
@@ -24,18 +18,18 @@ def deployed(tmp_path_factory: pytest.TempPathFactory) -> list[FakeEngine]:
 
     def program() -> None:
         names: dict[str, Any] = {"deploy": deploy, "settings": settings, "show_offer": show_offer}
-        for example in EXAMPLES:
+        for example in CONTAINER_EXAMPLES:
             # Importing from galera_swarm would change how this process pickles providers.
             code = example.replace("from galera_swarm ", "from components.public ")
-            exec(compile(code, str(PAGE), "exec"), names)  # noqa: S102 -- our own documentation
+            exec(compile(code, str(CONTAINER_PAGE), "exec"), names)  # noqa: S102 -- our own documentation
 
     first = run(program)
     return [first, run(program, previous=first)]
 
 
 def test_the_program_keeps_all_that_its_last_line_did() -> None:
-    last = (PAGE.parents[2] / "__main__.py").read_text().splitlines()[-1]
-    assert f"infra = {last}" in EXAMPLES[0].splitlines()
+    last = (CONTAINER_PAGE.parents[2] / "__main__.py").read_text().splitlines()[-1]
+    assert f"infra = {last}" in CONTAINER_EXAMPLES[0].splitlines()
 
 
 def test_it_is_pinned_and_answers_on_its_port(deployed: list[FakeEngine]) -> None:

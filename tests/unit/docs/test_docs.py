@@ -8,9 +8,8 @@ import pytest
 
 from galera_swarm.carried import CARRIED
 from settings import reference, schema
+from tests.unit.docs.pages import PAGES, ROOT, anchors, name_of
 
-ROOT = Path(__file__).resolve().parents[3]
-PAGES = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
 REFERENCE_HEAD = "## Reference"
 
 _LINK = re.compile(r"\]\(([^)#\s]+)(?:#[^)]*)?\)")
@@ -29,10 +28,6 @@ def code_of(page: Path) -> Iterator[str]:
             yield line.strip()
         else:
             yield from _CODE.findall(line)
-
-
-def name_of(page: Path) -> str:
-    return str(page.relative_to(ROOT))
 
 
 def test_the_configuration_reference_is_fresh() -> None:
@@ -59,12 +54,6 @@ def test_pages_lead_to_files_that_a_project_has() -> None:
         if "://" not in target and (page.parent / target).resolve().relative_to(ROOT).parts[0] not in CARRIED
     ]
     assert left == []
-
-
-def anchors(page: Path) -> set[str]:
-    """Return the names of a page's headings, as links have them."""
-    headings = re.findall(r"^#+ (.+)$", page.read_text(), re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
 def test_links_lead_to_headings_that_exist() -> None:

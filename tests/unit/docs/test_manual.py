@@ -6,32 +6,14 @@ import sys
 from pathlib import Path
 
 import pytest
-import yaml
 
-from tests.unit.docs.test_docs import PAGES, ROOT, anchors, name_of
+from tests.unit.docs.dialect import dialect_in, prose
+from tests.unit.docs.pages import ALERTS, PAGES, ROOT, anchors, name_of
 
 DOCS = ROOT / "docs"
 #: operations.md consists of old headings.
 CURRENT = [page for page in PAGES if page != DOCS / "operations.md"]
 
-#: Words that have no ordinary use in this manual, and what to write instead.
-DIALECT = {
-    r"proofs?": "restore test, readiness check",
-    r"birth|born": "initial bootstrap",
-    r"stand-ins?": "sandbox, fake",
-    r"anew": "again, recreate, restart",
-    r"makers'?": "upstream",
-    r"mend(s|ed|ing)?": "fix, patch",
-    r"doors?": "port, firewall rule",
-    r"waves?": "batch of a rolling restart",
-    r"holes?": "vulnerability",
-    r"(?<!certificate )authorit(y|ies)": "CA",
-    r"operator's word": "override",
-    r"(stop|leave)s? in order(?! to| of)": "gracefully",
-    r"release lines?": "release series",
-    r"as ever": "as usual",
-    r"for good": "permanently",
-}
 SEARCH_TERMS = (
     "metrics", "CA", "point-in-time recovery", "PITR", "failover", "RPO", "RTO", "retention",
     "rolling restart", "rolling upgrade", "SST", "IST", "restore test", "expires", "end-of-life",
@@ -43,27 +25,6 @@ OLD_ANCHORS = """a-disk-fills-up a-load-balancer-is-down a-member-is-parked a-se
     a-service-ends-again-and-again certificates consul-has-no-leader etcd-needs-help monitoring-sees-nothing
     the-quorum-is-lost the-site-does-not-answer the-swarm-has-no-leader what-to-watch
     writes-wait-for-a-member"""
-
-RULES = yaml.safe_load((ROOT / "services/monitoring/alerts.yml").read_text())
-ALERTS = {
-    rule["alert"]: rule["annotations"]
-    for group in RULES["groups"]
-    for rule in group["rules"]
-    if "alert" in rule
-}
-
-
-def prose(markdown: str) -> str:
-    """Return the text without code and link targets, which may quote identifiers."""
-    return re.sub(r"(?ms)^```.*?^```|`[^`\n]+`|\]\([^)]*\)", " ", markdown)
-
-
-def dialect_in(text: str, words: dict[str, str] = DIALECT) -> dict[str, str]:
-    return {
-        found[0]: instead
-        for word, instead in words.items()
-        if (found := re.search(rf"\b(?:{word})(?![\w-])", text, re.IGNORECASE))
-    }
 
 
 def test_dialect_is_found_in_prose_only() -> None:

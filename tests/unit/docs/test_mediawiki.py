@@ -3,7 +3,7 @@
 import yaml
 
 from sandbox.nodes.image_sources import has_source
-from tests.unit.docs.test_docs import ROOT
+from tests.unit.docs.pages import ROOT
 
 
 def test_the_compose_file_is_short_and_the_tutorial_provides_its_images() -> None:

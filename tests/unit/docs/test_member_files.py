@@ -2,7 +2,7 @@
 
 import re
 
-from tests.unit.docs.test_docs import ROOT
+from tests.unit.docs.pages import ROOT
 
 #: Temporary files have an extension, or one of these names.
 TEMPORARY = {"errors", "home", "login", "refusal"}

@@ -7,16 +7,10 @@ from typing import Any
 
 import pytest
 
-from settings.model import StackConfig
+from tests.unit.components.all_services import EVERYTHING
 from tests.unit.components.stacks import Stacks
 
 PAGE = (Path(__file__).resolve().parents[3] / "docs/reference/outputs.md").read_text()
-EVERYTHING: dict[str, Any] = {
-    **{f"{name}.enabled": True for name in StackConfig().services},
-    "wordpress.adminEmail": "admin@sandbox.test",
-    "wordpress.uploads.kind": "volume",
-    "database.tls.clients": "optional",
-}
 
 
 def rows() -> dict[str, set[str]]:

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from galera_swarm import carried, packing, typed_copy
-from tests.unit.docs.test_any_container import EXAMPLES
+from tests.unit.docs.pages import CONTAINER_EXAMPLES
 
 ROOT = Path(__file__).resolve().parents[3]
 PAGE = (ROOT / "docs" / "how-to" / "any-container.md").read_text().partition("## In a program of your own")[2]
@@ -107,7 +107,9 @@ def test_mypy_accepts_the_examples_and_finds_a_mistake(tmp_path: Path, wheel: st
             (site / path).parent.mkdir(parents=True, exist_ok=True)
             (site / path).write_bytes(content)
     program.mkdir()
-    (program / "shop.py").write_text("\n".join([EXAMPLE, *EXAMPLES, "port: str = database.writer.port"]))
+    (program / "shop.py").write_text(
+        "\n".join([EXAMPLE, *CONTAINER_EXAMPLES, "port: str = database.writer.port"])
+    )
     # The cache is shared, because most of the time goes into Pulumi's packages.
     command = [sys.executable, "-m", "mypy", "--strict", f"--cache-dir={tmp_path.parent}/mypy", "shop.py"]
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join(map(str, paths))}

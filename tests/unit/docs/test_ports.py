@@ -2,7 +2,7 @@
 
 from settings.ports import ports_of
 from tests.manual_ports import documented_ports
-from tests.unit.components.test_newer_defaults import EVERYTHING
+from tests.unit.components.stacks import EVERYTHING
 from tests.unit.settings.config import sound, spoil
 
 

@@ -13,7 +13,7 @@ import pytest
 from commands.tree import ALIASES, COMMANDS, parse
 from galera_swarm import command_line
 from sandbox.cli.parser import build_parser
-from tests.unit.docs.test_docs import PAGES, ROOT, name_of
+from tests.unit.docs.pages import PAGES, ROOT, name_of
 from tools.errors import ToolError
 
 _CODE = re.compile(r"^ *```(\w*)\n(.*?)^ *```|^    (galera-swarm [a-z][^\n]*)|`([^`\n]+)`", re.M | re.S)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.docs.test_docs import ROOT, name_of
+from tests.unit.docs.pages import ROOT, name_of
 
 SOURCES = (
     "client commands components galera_swarm operations providers sandbox services settings status tools"

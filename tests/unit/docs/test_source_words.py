@@ -5,8 +5,8 @@ import re
 import pytest
 
 from galera_swarm.carried import own_files
-from tests.unit.docs.test_docs import ROOT
-from tests.unit.docs.test_manual import DIALECT, dialect_in, prose
+from tests.unit.docs.dialect import DIALECT, dialect_in, prose
+from tests.unit.docs.pages import ROOT
 
 #: `authority` is part of configuration keys, outputs and commands, so the code uses it too.
 WORDS = {word: instead for word, instead in DIALECT.items() if "authorit" not in word}
@@ -60,7 +60,7 @@ FILES = [
     path
     for path in own_files(ROOT)
     if not (DEPLOYED.match(path) or path.endswith((".md", ".png", ".svg", ".sum")))
-    and not path.endswith(("docs/test_manual.py", "docs/test_source_words.py"))
+    and not path.endswith(("docs/dialect.py", "docs/test_manual.py", "docs/test_source_words.py"))
 ]
 
 

@@ -10,7 +10,7 @@ import pytest
 
 from galera_swarm import pin
 from tests.unit.galera_swarm.repository import released, tree
-from tests.unit.tools.test_suitable_python import python, started
+from tests.unit.tools.old_python import python, started
 
 ROOT = Path(__file__).resolve().parents[3]
 PLACES = """

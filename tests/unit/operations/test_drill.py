@@ -21,22 +21,9 @@ from operations.drill.report import Outcome
 from operations.errors import OperationError
 from providers.ssh import SshError
 from settings.model.database import Database
+from tests.unit.operations.drill_outputs import MEMBER, outputs
 
 ALL = ["kill-reader", "kill-writer", "kill-all", "reboot", "restore-table", "compare"]
-MEMBER = {"GALERA_CLUSTER_NAME": "galera"}
-
-
-def outputs(members: int = 3, managers: int = 3, **changes: Any) -> Outputs:
-    names = [f"db-{n}" for n in range(1, members + 1)]
-    hosts = [{"hostname": name, "address": name, "hostKey": "", "member": name} for name in names]
-    whole = {
-        "access": {"keyFile": "key", "hosts": hosts},
-        "swarm": {"managers": names[:managers]},
-        "database": {"version": "11.8.9-MariaDB"},
-        "loadBalancer": {"virtualIp": "10.0.0.9"},
-        "backup": {"agents": [{}]},
-    }
-    return cast("Outputs", whole | changes)
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from operations.repair.restarts import Restarts
 from operations.repair.services import plan_services
 from settings.default_tls import _LABEL
 from settings.last_copy import judge_restart
-from tests.unit.operations.test_drill import MEMBER, outputs
+from tests.unit.operations.drill_outputs import MEMBER, outputs
 
 
 def is_reverted(service: str, fake_stack: Mock, shown: dict) -> bool:

@@ -13,7 +13,7 @@ from operations.drill.plan import QUORUM_ALERTS
 from operations.errors import OperationError
 from operations.planned_work import LEASE_SECONDS, OUTAGE, ROLLING, SETTLE_SECONDS, planned_work
 from tests.e2e.stack import await_condition
-from tests.unit.docs.test_manual import ALERTS
+from tests.unit.docs.pages import ALERTS
 
 OUTPUTS: Any = {"monitoring": {"server": "db-3"}, "database": {"endpoints": [{}, {}, {}]}}
 

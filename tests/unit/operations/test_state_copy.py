@@ -21,30 +21,16 @@ from operations.lifecycle.exclusive import _holds_a_personal_key, refuse_outdate
 from operations.state_copy import bundle as bundles
 from operations.state_copy import first_contact, personal_key, rebuild, recover
 from operations.state_copy.bundle import Bundle, without_api_key
-from operations.state_copy.store import _next_version, _with_deployed_file
+from operations.state_copy.store import _with_deployed_file
 from providers.lock.servers import EXISTING
 from providers.ssh import Login, Session, Target, connect
+from tests.unit.operations.local_states import state, stored
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, running
 from tools.checkout import ROOT
 from tools.errors import PartlyDoneError, ToolError
 
 S3 = "s3://bucket/state"
 SECRET = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270", "ciphertext": "v1:x"}
-
-
-def state(backend: str, day: int, *, created: int = 1, written: int = 0, servers: bool = True) -> LocalState:
-    """Of a stack that was last changed on that day."""
-    outputs = {"name": "db-1", "record": {"login": {"address": "db-1"}}}
-    root = {"urn": "stack", "type": "pulumi:pulumi:Stack", "created": f"2026-01-{created:02}T00:00:00Z"}
-    server = {"urn": "db-1", "type": EXISTING, "modified": f"2026-02-{day:02}T00:00:00Z", "outputs": outputs}
-    manifest = {"time": f"2026-02-{written or day:02}T01:00:00.123456789+01:00"}
-    deployment = {"manifest": manifest, "resources": [root, *[server] * servers]}
-    return LocalState("prod", deployment, {"PULUMI_BACKEND_URL": backend})
-
-
-def stored(local: LocalState, latest: Version | None = None) -> Version:
-    local.remember(local.fingerprint)
-    return _next_version(local, latest)
 
 
 def bundle_of(local: LocalState, version: Version) -> Bundle:

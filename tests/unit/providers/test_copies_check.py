@@ -14,7 +14,7 @@ from providers.aerospike.restart_check import NodeCopiesProvider
 from providers.galera import restart_check as members
 from providers.galera.upgrade_path import MemberRun
 from providers.ssh import SshError
-from tests.unit.providers.aerospike.test_rules import VIEW
+from tests.unit.providers.aerospike.views import VIEW
 
 NODE = {"service": "a-1", "ssh": {}, "port": 3000.0, "size": 2.0, "restarts": True}
 

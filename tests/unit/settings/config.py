@@ -100,3 +100,15 @@ def assert_refused(changes: Mapping[str, Any], key: str, words: str, root: Path)
     assert "geheim" not in "\n".join(str(problem) for problem in found)
     # A mistake is reported once, without follow-up errors.
     assert len([problem for problem in found if problem.severity == "error"]) == 1, list(map(str, found))
+
+
+THREE = ["tor01", "mon01", "wdc04"]
+NUMBERS = {"tor01": 25, "mon01": 48, "wdc04": 94}
+
+BALANCER = {"loadBalancer.enabled": True}
+SITE = {
+    **BALANCER,
+    "wordpress.enabled": True,
+    "wordpress.adminEmail": "a@example.com",
+    "wordpress.uploads.kind": "volume",
+}

@@ -9,7 +9,7 @@ import pytest
 
 from settings import schema
 from settings.__main__ import main
-from tests.unit.settings.test_running import STATE
+from tests.unit.settings.old_images import STATE
 
 SOUND_FILE = """
 encryptionsalt: v1:x

@@ -10,10 +10,7 @@ from hypothesis import strategies as st
 from settings import catalogue
 from settings.datacenters import segments
 from settings.model import StackConfig
-from tests.unit.settings.config import MISSING, sound, spoil
-
-THREE = ["tor01", "mon01", "wdc04"]
-NUMBERS = {"tor01": 25, "mon01": 48, "wdc04": 94}
+from tests.unit.settings.config import MISSING, NUMBERS, THREE, sound, spoil
 
 
 def ordered(places: Sequence[str], count: int = 3, **more: Any) -> dict[str, Any]:

@@ -9,7 +9,7 @@ from pulumi.runtime.proto import provider_pb2
 
 from settings import deployed, running
 from tests.unit.components.fake_wire import Secret, encoded
-from tests.unit.settings.test_running import OLD, STATE, service
+from tests.unit.settings.old_images import OLD, STATE, service
 
 HERE = "organization/galera-swarm/dev"
 

@@ -13,7 +13,7 @@ from pulumi.runtime.config import set_all_config
 
 from settings import load, stack_file
 from tests.unit.settings.config import MISSING, SOUND, spoil
-from tests.unit.settings.test_running import STATE
+from tests.unit.settings.old_images import STATE
 
 DEPLOYED: list[dict[str, Any]] = []
 

@@ -7,8 +7,7 @@ from typing import Any
 import pytest
 
 from settings import grants, site_privileges
-from tests.unit.settings.config import sound, spoil
-from tests.unit.settings.test_rules_of_front import SITE
+from tests.unit.settings.config import SITE, sound, spoil
 
 GRANT = "database.users[0].grants[0]"
 

@@ -5,15 +5,8 @@ from typing import Any
 
 import pytest
 
-from tests.unit.settings.config import assert_refused, problems_of, sound, spoil
+from tests.unit.settings.config import BALANCER, SITE, assert_refused, problems_of, sound, spoil
 
-BALANCER = {"loadBalancer.enabled": True}
-SITE = {
-    **BALANCER,
-    "wordpress.enabled": True,
-    "wordpress.adminEmail": "a@example.com",
-    "wordpress.uploads.kind": "volume",
-}
 S3 = {
     "kind": "s3",
     "s3Bucket": "media/blog",

@@ -11,7 +11,7 @@ import pytest
 from components.monitoring import config
 from providers.ssh import Completed
 from status.alerts import ASK, LOGIN, PATIENCE_SECONDS, VIEW, Alert, AlertsNow, ask_alerts, read_alerts
-from tests.unit.status.test_whole_screen import FakeServer
+from tests.unit.status.fake_stack import FakeServer
 
 
 def answer(*alerts: tuple[dict[str, str], str]) -> str:

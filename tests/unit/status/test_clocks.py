@@ -8,8 +8,7 @@ import pytest
 from client.server_clocks import Clock, common_offset
 from client.server_survey import parse_survey
 from status.report import Report
-from tests.unit.status.test_faults import WELL
-from tests.unit.status.test_whole_screen import outputs
+from tests.unit.status.fake_stack import WELL, outputs
 
 DAY = 86400
 

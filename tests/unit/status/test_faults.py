@@ -18,12 +18,8 @@ from services.checks.checks_agent.addresses import failing_addresses
 from services.checks.checks_agent.report import Report as ChecksReport
 from status.addresses import Probe, planned_probes, run_probes
 from status.faults import stack_faults
-from status.live import MemberNow, StackNow
 from status.report import Report
-from tests.unit.status.test_whole_screen import HOSTS, UUID, outputs
-
-MEMBER = MemberNow(member="galera-1", server="db-1", state="Synced", status="Primary", size="1", uuid=UUID)
-WELL = StackNow(answering=frozenset(), nodes=(), services=(), members=(MEMBER,))
+from tests.unit.status.fake_stack import HOSTS, MEMBER, WELL, outputs
 
 
 class FakeLocalServer:

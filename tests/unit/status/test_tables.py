@@ -7,9 +7,7 @@ import pytest
 from status.cluster import is_whole
 from status.live import MemberNow
 from status.tables import TablesNow, table_warnings, tables_now
-from tests.unit.status.test_whole_screen import SYNCED, asked, ok, outputs, servers, shown
-
-__all__ = ["servers"]  # the fixture
+from tests.unit.status.fake_stack import SYNCED, asked, ok, outputs, shown
 
 
 @pytest.mark.parametrize(

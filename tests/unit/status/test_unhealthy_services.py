@@ -13,8 +13,7 @@ from status.report import Report
 from status.screen import screen
 from status.services import VIEWS
 from status.site import SiteNow
-from tests.unit.status.test_faults import WELL
-from tests.unit.status.test_whole_screen import outputs
+from tests.unit.status.fake_stack import WELL, outputs
 
 HEALTHY = {
     "etcd": EtcdNow(member="etcd-1", server="db-1", state="follower", health="healthy"),

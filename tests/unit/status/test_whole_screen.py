@@ -1,8 +1,6 @@
 """The whole status screen: reachable servers, parked members with their reasons, and the exit status."""
 
 import json
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, NoReturn
@@ -12,58 +10,30 @@ import pytest
 from client.declared import Declared
 from client.stack import DeployedStack
 from commands.main import main
-from providers.ssh import Completed, Session, Target, UnreachableError
+from providers.ssh import Completed, UnreachableError
 from services.checks.checks_agent import report as agent
-from status import alerts, live, show
-from status.live import StackNow, ask_stack
+from status import alerts, show
+from status.live import ask_stack
 from status.report import Report
-from status.screen import screen
-from tests.printed import piped
+from tests.unit.status.fake_stack import (
+    HOSTS,
+    LOCKED,
+    OTHER,
+    SYNCED,
+    UUID,
+    FakeServer,
+    asked,
+    ok,
+    outputs,
+    shown,
+)
 from tools.errors import ToolError
 
-HOSTS = ("db-1", "db-2", "db-3")
-UUID, OTHER = "11111111-0000-0000-0000-111111111111", "22222222-0000-0000-0000-222222222222"
-SYNCED = (
-    "wsrep_local_state_comment=Synced\nwsrep_cluster_status=Primary\nwsrep_cluster_size=3\n"
-    f"wsrep_cluster_state_uuid={UUID}\n"
-)
 PARKED = "phase=parked\n"
-LOG = "galera-swarm: parked for 60 s: no Primary\ngalera-swarm:   galera-3 silent\n"
 
 
 def status_of(words: list[str]) -> int:
     return main(["status", *words], enter=False)
-
-
-def ok(stdout: str) -> Completed:
-    return Completed(exit_status=0, stdout=stdout, stderr="")
-
-
-#: Each docker command hangs until its time is up.
-LOCKED = Completed(exit_status=124, stdout="", stderr="")
-
-
-class FakeServer(Session):
-    """A server that returns the given answer for its member; the first one is a manager."""
-
-    def __init__(self, name: str, member: Completed) -> None:
-        self.name, self._member = name, member
-
-    def run(self, command: str, **_how: Any) -> Completed:
-        if command == "sh":
-            return ok("root=/d\nawaited=/var/lib/docker\ntime=" if self._member is LOCKED else "time=")
-        if "docker node ls" in command and self._member is not LOCKED:
-            rows = [{"Hostname": host, "Status": "Ready", "Availability": "Active"} for host in HOSTS]
-            return (
-                ok("\n".join(map(json.dumps, rows)))
-                if self.name == "10.0.0.1"
-                else Completed(exit_status=1, stdout="", stderr="not a manager")
-            )
-        if "probe()" in command:
-            return ok("".join(f"10.0.0.{n}:3306 connected 5a 00 00 00 0a\n" for n in (1, 2, 3)))
-        if "docker service ls" in command:
-            return ok(json.dumps({"Name": "mine", "Replicas": "2/2", "Image": "nginx"}))
-        return ok(LOG) if "docker logs" in command else self._member
 
 
 @pytest.fixture(autouse=True)
@@ -71,60 +41,6 @@ def config(monkeypatch: pytest.MonkeyPatch) -> None:
     """Pulumi is not asked for the stack's config, which names no cloud."""
     monkeypatch.setattr(DeployedStack, "config", lambda *_: {})
     monkeypatch.setattr("status.report.read_declared", lambda _: Declared())
-
-
-@pytest.fixture
-def servers(monkeypatch: pytest.MonkeyPatch) -> dict[str, Completed | Exception]:
-    """Each server's answer for its member, by address."""
-    replies: dict[str, Completed | Exception] = {}
-
-    @contextmanager
-    def connect(target: Target, *, deadline_seconds: float) -> Iterator[Session]:
-        reply = replies[target.host]
-        if isinstance(reply, Exception):
-            raise reply
-        yield FakeServer(target.host, reply)
-
-    monkeypatch.setattr(live, "connect", connect)
-    return replies
-
-
-def outputs(**more: Any) -> dict[str, Any]:
-    numbered = list(enumerate(HOSTS, 1))
-    return {
-        "access": {
-            "keyFile": __file__,
-            "hosts": [
-                {
-                    "hostname": host,
-                    "address": f"10.0.0.{n}",
-                    "hostKey": "k k",
-                    "members": [{"member": f"galera-{n}", "service": f"galera-{n}"}],
-                }
-                for n, host in numbered
-            ],
-        },
-        "servers": [
-            {"hostname": host, "id": 100.0 + n, "privateIp": f"10.0.0.{n}", "datacenter": "tor01"}
-            for n, host in numbered
-        ],
-        "database": {
-            "clusterName": "galera",
-            "clusterUuid": UUID,
-            "endpoints": [
-                {"member": f"galera-{n}", "host": f"10.0.0.{n}", "port": 3306.0} for n, _ in numbered
-            ],
-        },
-        **more,
-    }
-
-
-def asked(tmp_path: Path, given: dict[str, Any]) -> StackNow:
-    return ask_stack(given)
-
-
-def shown(given: dict[str, Any], now: StackNow) -> list[str]:
-    return piped(*screen(Report(stack="dev", outputs=given, now=now)))
 
 
 def test_a_locked_disk_is_named_and_not_taken_for_a_swarm_without_a_leader(servers: dict[str, Any]) -> None:

@@ -7,35 +7,13 @@ from pathlib import Path
 
 import pytest
 
+from tests.unit.tools.old_python import AS_OLD, python, started
 from tools import suitable_python
 from tools.checkout import ROOT
 from tools.errors import ToolError
 from tools.install import python_packages
 
 STARTERS = ("setup", "run", "env")
-#: Runs a program as an old Python would that can read it.
-AS_OLD = """
-import runpy, sys
-sys.version_info = (3, 10, 12, "final", 0)
-sys.argv = sys.argv[1:]
-runpy.run_path(sys.argv[0], run_name="__main__")
-"""
-
-
-def python(directory: Path, name: str, text: str) -> None:
-    (directory / name).write_text(f"#!/bin/sh\n{text}\n")
-    (directory / name).chmod(0o755)
-
-
-def started(path: Path, *words: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [sys.executable, "-c", AS_OLD, *words],
-        env={"PATH": f"{path}:/nowhere"},
-        capture_output=True,
-        text=True,
-        timeout=30,
-        check=False,
-    )
 
 
 def test_this_python_is_new_enough() -> None:

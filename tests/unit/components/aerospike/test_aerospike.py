@@ -1,6 +1,5 @@
 """The Aerospike cluster as the program declares it: one after another, undisturbed by growth."""
 
-import base64
 from pathlib import Path
 
 import pytest
@@ -8,7 +7,7 @@ import pytest
 from components.aerospike.conf import NamespaceConf, NodeConf, aerospike_conf
 from sandbox.images.aerospike.standin.conf import read
 from tests.unit.components.fake_engine import FakeEngine, Registration, opened
-from tests.unit.components.stacks import CONFIG, RUNNING, SECRET, SERVICE, Stacks, touched
+from tests.unit.components.stacks import CONFIG, RUNNING, SERVICE, Stacks, text_of, touched
 
 JOINED = "pulumi-python:dynamic/aerospike:JoinedNode"
 STABLE = "pulumi-python:dynamic/aerospike:StableCluster"
@@ -17,11 +16,6 @@ ON = {"aerospike.enabled": True}
 
 def service(engine: FakeEngine, name: str) -> Registration:
     return engine[SERVICE, name]
-
-
-def text_of(engine: FakeEngine, name: str) -> str:
-    """Content of a secret file."""
-    return base64.b64decode(engine[SECRET, name].plain["data"]).decode()
 
 
 def test_nothing_is_declared_while_it_is_off(stacks: Stacks) -> None:

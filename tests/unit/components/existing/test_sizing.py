@@ -8,7 +8,7 @@ import pytest
 
 from components.preflight import survey_existing
 from tests.unit.components.existing.fake_servers import FakeServers, listed
-from tests.unit.components.existing.test_stack import EXISTING, Project
+from tests.unit.components.existing.project import EXISTING, Project
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.stacks import CONFIG, SERVICE, TRIED, touched
 from tests.unit.settings.config import sound

@@ -8,8 +8,18 @@ import pytest
 from components.wordpress.files import PHP_SETTINGS
 from providers.galera.tls_files import VERIFIED_BY
 from tests.unit.components.fake_engine import FakeEngine
-from tests.unit.components.stacks import CONFIG, NETWORK, SECRET, SERVICE, SETTLED, TRIED, Stacks, touched
-from tests.unit.components.test_monitoring import OWN, text
+from tests.unit.components.own_certificate import OWN
+from tests.unit.components.stacks import (
+    CONFIG,
+    NETWORK,
+    SECRET,
+    SERVICE,
+    SETTLED,
+    TRIED,
+    Stacks,
+    text,
+    touched,
+)
 
 CERTIFICATE = "pulumi-python:dynamic/pki:Certificate"
 FILES = "pulumi-python:dynamic/galera:TlsFiles"

@@ -11,9 +11,9 @@ from components.host import DiskPlan, ExistingPlan, FirewallPlan, HostPlan
 from components.host.firewall import firewall
 from components.host.scripts import preparation_script
 from tests.unit.components.host.bash import RECORD, calls, run_functions
+from tests.unit.components.host.fake_containers import LONE, MEMBER, run_container
 from tests.unit.components.host.fake_host import PRIVATE, PUBLIC, FakeHost, can_make_namespaces
 from tests.unit.components.host.samples import FACTS
-from tests.unit.components.host.test_firewall_containers import LONE, MEMBER, run_container
 
 EXISTING = ExistingPlan(
     user="deploy", peer_ports=("2377/tcp", "4789/udp"), client_ports=("3307/tcp", "8500/tcp")

@@ -8,15 +8,13 @@ import pytest
 
 from components.host import FirewallPlan, HostFacts
 from tests.namespaces import Target
+from tests.unit.components.host.fake_containers import INSIDE, LONE, MEMBER, PUBLISHED, SITE, run_container
 from tests.unit.components.host.fake_host import PRIVATE, PUBLIC, FakeHost, can_make_namespaces
 from tests.unit.components.host.samples import FACTS, PRIVATE_FACTS
 
-MEMBER, SITE, LONE = "172.18.0.3", "172.20.0.2", "172.17.0.2"
 """A task of the swarm, a container on a network that a user made, and one on Docker's default network."""
 VPN = "192.168.77.1"
-INSIDE = (3306, 4567, 8443)
 """What each container listens on."""
-PUBLISHED = {443: (SITE, 8443), 3307: (MEMBER, 3306), 8080: (LONE, 8443)}
 
 pytestmark = pytest.mark.skipif(
     not can_make_namespaces(), reason="needs root, network namespaces and iptables"
@@ -39,27 +37,6 @@ def host(tmp_path_factory: pytest.TempPathFactory) -> Iterator[FakeHost]:
     made.run("office", f"ip route add 203.0.113.99 via {PRIVATE}")
     yield made
     made.close()
-
-
-def run_container(host: FakeHost, bridge: str, address: str) -> None:
-    """A container with its own network, and what Docker sets up for its way out and its published ports."""
-    gateway, cable = f"{address.rpartition('.')[0]}.1", f"veth-{address[4:6]}"
-    host.connect(address, cable, "0.0.0.0/32", f"{address}/16")
-    host.run(address, f"ip route add default via {gateway}")
-    host.run(
-        "host",
-        f"ip link add {bridge} type bridge; ip addr add {gateway}/16 dev {bridge}; ip link set {bridge} up;"
-        f"ip link set {cable} master {bridge};"
-        f"iptables -t nat -A POSTROUTING -s {address}/16 ! -o {bridge} -j MASQUERADE",
-    )
-    for port, (container, inside) in PUBLISHED.items():
-        if container == address:
-            host.run(
-                "host",
-                f"iptables -t nat -A PREROUTING -m addrtype --dst-type LOCAL ! -i {bridge} -p tcp"
-                f" --dport {port} -j DNAT --to-destination {container}:{inside}",
-            )
-    host.listen(address, INSIDE)
 
 
 class Case(NamedTuple):

@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
+from tests.unit.components.host.disk_probe import FAKES, ROOT, decide, system
 from tests.unit.components.host.machine import FakeDisk, FakeMachine
-from tests.unit.components.host.test_disk_probe import FAKES, ROOT, decide, system
 
 
 @pytest.mark.parametrize(

@@ -5,8 +5,8 @@ import pytest
 from components.load_balancer.config import BalancerPlan, SitePlan, configuration, places, statistics_page
 from components.server_plan import host_plan
 from tests.unit.components.fake_engine import FakeEngine
+from tests.unit.components.redeploy import again
 from tests.unit.components.stacks import CONFIG, GUEST, NODE, SECRET, SERVICE, SYNCED, Stacks, numbered
-from tests.unit.components.test_safeguards import again
 
 READINESS_CHECK = "pulumi-python:dynamic/load-balancer:ServingBalancer"
 ON = {"loadBalancer": {"enabled": True}}

@@ -8,7 +8,7 @@ import pytest
 from commands.main import main
 from operations.deploy.changes import losses
 from tests.unit.operations.deploy.fake_stack import playing
-from tests.unit.operations.deploy.test_changes import DYNAMIC, GUEST, SERVICE, guest, step
+from tests.unit.operations.deploy.plan_steps import DYNAMIC, GUEST, SERVICE, guest, step
 
 DATABASE, EXISTING = f"{DYNAMIC}galera:Database", f"{DYNAMIC}existing:ExistingServer"
 SHOP = {"database": "shop", "allow_drop": True}

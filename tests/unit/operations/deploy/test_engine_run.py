@@ -11,8 +11,8 @@ import pytest
 from operations.deploy import engine_run
 from operations.deploy.engine_run import EngineStack
 from providers.swarm import silence
+from tests.unit.components.all_services import EVERYTHING
 from tests.unit.components.stacks import GUARD, Stacks
-from tests.unit.docs.test_outputs import EVERYTHING
 from tools import environment, run_command
 from tools.errors import ToolError
 

@@ -11,8 +11,8 @@ import pytest
 
 from operations.lifecycle import exclusive
 from providers.lock import server_lock
-from tests.unit.operations.deploy.test_server_lock import FakeServers
-from tests.unit.operations.test_state_copy import state, stored
+from tests.unit.operations.deploy.fake_lock_servers import FakeServers
+from tests.unit.operations.local_states import state, stored
 from tools.errors import ToolError
 
 STACK: Any = SimpleNamespace(name="prod", environment={}, recover=lambda: None, has_existing_servers=True)

@@ -5,33 +5,14 @@ import signal
 import subprocess
 import sys
 import threading
-from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from providers.lock import server_lock
 from providers.lock.server_lock import LockedError, ServerLock
 from tests.e2e.stack import await_condition
-
-
-class FakeServers:
-    """Fake servers. failing: the error that SSH prints for a server instead of logging in."""
-
-    def __init__(self, root: Path) -> None:
-        self.root, self.failing = root, dict[str, str]()
-
-    def __call__(self, server: Any, command: Sequence[str], *_: object) -> list[str]:
-        if error := self.failing.get(server["address"]):
-            return ["sh", "-c", 'echo "$0" >&2; exit 255', error]
-        place = self.root / server["address"]
-        place.mkdir(exist_ok=True)
-        return [*command[:4], str(place / "lock"), str(place), command[-1]]
-
-    def lock(self, purpose: str = "up", addresses: str = "abc") -> ServerLock:
-        servers = [{"hostname": f"db-{at}", "address": address} for at, address in enumerate(addresses, 1)]
-        return ServerLock("prod", purpose, servers, [], self.root)
+from tests.unit.operations.deploy.fake_lock_servers import FakeServers
 
 
 @pytest.fixture
@@ -81,7 +62,8 @@ def test_a_refused_key_differs_from_a_lost_server(servers: FakeServers) -> None:
 
 def test_a_killed_holder_frees_the_lock_and_its_run_counts_as_abandoned(servers: FakeServers) -> None:
     program = (
-        "import sys, pathlib; from tests.unit.operations.deploy.test_server_lock import *\n"
+        "import os, sys, pathlib; from providers.lock import server_lock\n"
+        "from tests.unit.operations.deploy.fake_lock_servers import FakeServers\n"
         "servers = server_lock.ssh_command = FakeServers(pathlib.Path(sys.argv[1]))\n"
         "with servers.lock() as lock: lock.send('running'); os.kill(os.getpid(), 9)"
     )

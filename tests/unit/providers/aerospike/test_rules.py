@@ -8,10 +8,8 @@ from pulumi.runtime.rpc import UNKNOWN
 
 from providers.aerospike import StableClusterProvider
 from providers.aerospike.nodes import NodeView, disagreement
+from tests.unit.providers.aerospike.views import VIEW
 
-VIEW = NodeView(
-    node_id="A1", build="8.1", edition="Community", size=2, key="K", is_member=True, remaining=0, seeds=()
-)
 BASE = {"cluster_name": "a", "names": ["a-1", "a-2"], "port": 3000.0, "triggers": ["t"], "nodes": ["x"]}
 DIFFS: dict[str, tuple[dict[str, Any], bool | None]] = {
     "nothing": ({}, False),

@@ -10,7 +10,7 @@ import pytest
 from providers.softlayer.drift import drift_outputs, split_drift, warnings
 from providers.softlayer.guest_wire import observe
 from tests.unit.providers.softlayer.fakes import declared
-from tests.unit.providers.softlayer.test_guest_wire import live
+from tests.unit.providers.softlayer.guests import live
 
 SMALLER = [{"device": "0", "diskImage": {"capacity": 25}}, {"device": "2", "diskImage": {"capacity": 10}}]
 PLAIN = declared(public_vlan_id=5, private_vlan_id=6, disks=(25, 100))

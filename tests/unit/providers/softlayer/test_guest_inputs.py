@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 from hypothesis import given
-from hypothesis import strategies as st
 
 from providers.softlayer.guest_inputs import GuestInputs, problems
 from tests.unit.providers.softlayer.fakes import declared
+from tests.unit.providers.softlayer.guests import GUESTS
 
 REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"endpoint": ""}, "endpoint"),
@@ -73,18 +73,6 @@ def test_refused(change: dict[str, Any], field: str) -> None:
 )
 def test_accepted(change: dict[str, Any]) -> None:
     assert problems({**declared().to_props(), **change}) == []
-
-
-TEXTS = st.text(alphabet=st.characters(exclude_categories=("Cs", "Cc")))
-GUESTS = st.builds(
-    declared,
-    hourly=st.booleans(),
-    disks=st.lists(st.integers(1, 2000), min_size=1, max_size=5).map(tuple),
-    ssh_key_ids=st.sets(st.integers(1, 2**31 - 1)).map(lambda ids: tuple(sorted(ids))),
-    notes=TEXTS,
-    user_data=TEXTS,
-    public_vlan_id=st.none() | st.integers(1, 2**31 - 1),
-)
 
 
 @given(GUESTS)

@@ -18,38 +18,9 @@ from providers.softlayer.guest_wire import (
 )
 from providers.softlayer.mark import sign
 from tests.unit.providers.softlayer.fakes import START, declared
-from tests.unit.providers.softlayer.test_guest_inputs import GUESTS
+from tests.unit.providers.softlayer.guests import GUESTS, live
 
 RECLAIM = {"transactionStatus": {"name": "RECLAIM_WAIT"}}
-
-
-def live(inputs: GuestInputs) -> dict[str, Any]:
-    """Return the guest that the template orders, as the API shows it."""
-    template = create_template(inputs)
-    order = complete_order({"virtualGuests": [{"hostname": inputs.hostname}]}, inputs)
-    speed = template["networkComponents"][0]["maxSpeed"]
-    component = {"speed": speed, "maxSpeed": speed}
-    return {
-        "id": 100,
-        "hostname": template["hostname"],
-        "domain": template["domain"],
-        "datacenter": template["datacenter"],
-        "hourlyBillingFlag": int(template["hourlyBillingFlag"]),
-        "privateNetworkOnlyFlag": int(template["privateNetworkOnlyFlag"]),
-        "maxCpu": template.get("startCpus"),
-        "maxMemory": template.get("maxMemory"),
-        "localDiskFlag": template.get("localDiskFlag"),
-        "blockDevices": [
-            *template["blockDevices"],
-            {"device": "1", "diskImage": {"capacity": 2, "type": {"keyName": "SWAP"}}},
-        ],
-        "primaryNetworkComponent": component
-        | {"networkVlan": template.get("primaryNetworkComponent", {}).get("networkVlan")},
-        "primaryBackendNetworkComponent": component,
-        "userData": order["virtualGuests"][0]["userData"],
-        "notes": inputs.notes,
-        "tagReferences": [{"tag": {"name": tag}} for tag in (*inputs.tags, inputs.mark)],
-    }
 
 
 @pytest.mark.parametrize(

@@ -7,8 +7,7 @@ from providers.swarm import SwarmInitProvider, SwarmNodeProvider
 from providers.swarm.docker_view import nodes
 from tests.unit.providers.swarm.fake_docker import FakeSession, ssh
 from tests.unit.providers.swarm.fake_swarm import FakeCloud
-from tests.unit.providers.swarm.test_leaving import leave
-from tests.unit.providers.swarm.test_swarm_node import props
+from tests.unit.providers.swarm.nodes import leave, props
 
 NO_LEADER = (
     "Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader. It's"

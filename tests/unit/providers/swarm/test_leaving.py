@@ -1,20 +1,13 @@
 """Nodes leave gracefully, one at a time, and never at the cost of a quorum."""
 
 from functools import partial
-from typing import Any
 
 import pytest
 
-from providers.swarm import SwarmError, SwarmNodeProvider
+from providers.swarm import SwarmError
 from providers.swarm.leaving import dissolve
 from tests.unit.providers.swarm.fake_swarm import FakeCloud, FakeServer, FakeService, FakeSwarm
-from tests.unit.providers.swarm.test_swarm_node import props
-
-
-def leave(server: FakeServer, managers: list[FakeServer], **more: Any) -> None:
-    number = server.host.rsplit(".", 1)[1]
-    node_id = more.pop("node_id", server.node_id)
-    SwarmNodeProvider().delete(node_id, props(server, managers, hostname=f"db{number}", **more))
+from tests.unit.providers.swarm.nodes import leave, props
 
 
 def changes_made(cloud: FakeCloud) -> list[str]:

@@ -6,29 +6,8 @@ import pytest
 from pulumi.runtime.rpc import UNKNOWN
 
 from providers.swarm import SwarmError, SwarmNodeProvider
-from tests.unit.providers.swarm.fake_docker import ssh
-from tests.unit.providers.swarm.fake_swarm import FakeCloud, FakeNode, FakeServer, FakeService, FakeSwarm
-
-
-def props(
-    server: FakeServer, managers: list[FakeServer], role: str = "worker", **more: Any
-) -> dict[str, Any]:
-    number = server.host.rsplit(".", 1)[1]
-    swarm = next((manager.swarm for manager in managers if manager.swarm), None)
-    return {
-        "ssh": ssh(server),
-        "server_id": number,
-        "hostname": f"db{number}",
-        "managers": [ssh(manager) for manager in managers if manager is not server],
-        "role": role,
-        "join_address": f"{managers[0].private}:2377",
-        "join_token": "SWMTKN-worker",
-        "swarm_id": swarm.swarm_id if swarm else "",
-        "advertise_address": server.private,
-        "labels": {},
-        "drain_timeout_seconds": 60.0,
-        **more,
-    }
+from tests.unit.providers.swarm.fake_swarm import FakeCloud, FakeNode, FakeService, FakeSwarm
+from tests.unit.providers.swarm.nodes import props
 
 
 def test_a_worker_joins_and_is_labelled(cloud: FakeCloud) -> None:

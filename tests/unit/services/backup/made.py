@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from services.agent_common.events import GTID, QUERY, ROTATE
 from services.agent_common.gtid import Gtid, parse_gtids
 from services.backup.backup_agent import binlog
-from services.backup.backup_agent.catalogue import STREAM, Backup, Catalogue, Log, read_catalogue
+from services.backup.backup_agent.catalogue import STREAM, Backup, Catalogue, Keep, Log, read_catalogue
 
 DAY = 86400
 
@@ -76,3 +76,13 @@ def log(before: str, transactions: Iterable[bytes] = (), *, is_closed: bool = Tr
     body = struct.pack("<I", len(listed)) + b"".join(struct.pack("<IIQ", *fields) for fields in listed)
     start = DESCRIPTION + event(binlog.GTID_LIST, body) + event(binlog.CHECKPOINT, b"log.000001")
     return start + b"".join(transactions) + (event(ROTATE, b"next") if is_closed else b"")
+
+
+KEEPS = st.builds(Keep, st.integers(1, 3), st.integers(0, 7), st.integers(0, 2), st.integers(0, 2))
+
+
+def without(found: Catalogue, ids: set[str]) -> Catalogue:
+    return Catalogue(
+        backups=[entry for entry in found.backups if entry.id not in ids],
+        logs=[log for log in found.logs if log.id not in ids],
+    )

@@ -7,14 +7,14 @@ import pytest
 from hypothesis import given
 
 from services.agent_common.gtid import Gtid
-from services.backup.backup_agent import binlog, timeline
-from services.backup.backup_agent.archive import ARCHIVED, Archiver
+from services.backup.backup_agent import binlog
+from services.backup.backup_agent.archive import ARCHIVED
 from services.backup.backup_agent.catalogue import Catalogue
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.gaps import LogFile, files_after, gaps, log_file
-from services.backup.backup_agent.plan import walk
 from services.backup.backup_agent.schedule import Note
 from tests.unit.services.backup import made
+from tests.unit.services.backup.archiving import back_up, reach, rounds
 from tests.unit.services.backup.fakes import FakeClock, World
 
 
@@ -22,31 +22,9 @@ def ranges(world: World) -> list[tuple[int, int]]:
     return [(log.first, log.last) for log in world.repository.catalogue().logs]
 
 
-def back_up(world: World, clock: FakeClock) -> None:
-    line = timeline.present(world.agent(1), world.notes).name
-    world.repository.add("full", f"line={line}", f"at={clock.now}", f"gtid=1-1-{world.members[0].number}")
-    world.notes["full"] = Note("galera-1", clock.now)
-
-
-def reach(world: World) -> int:
-    found = world.repository.catalogue()
-    return walk(found, found.backups[0]).reached.number
-
-
 def receive_data(world: World, *numbers: int) -> None:
     for n in numbers:
         world.members[n - 1].receive_data()
-
-
-def rounds(
-    world: World, clock: FakeClock, count: int, archivers: list[Archiver] | None = None
-) -> list[Archiver]:
-    archivers = archivers or [Archiver(world.agent(n)) for n in (3, 2, 1)]
-    for _ in range(count):
-        clock.now += 20
-        for archiver in archivers:
-            archiver.poll()
-    return archivers
 
 
 def test_each_snapshot_replaces_the_one_before_and_an_idle_cluster_costs_few(

@@ -13,11 +13,13 @@ from services.backup.backup_agent.catalogue import Backup, Catalogue, Keep, Log,
 from services.backup.backup_agent.plan import NEWEST, PlanError, Target, plan, plan_lines
 from services.backup.backup_agent.retention import expired
 from services.backup.backup_agent.schedule import Note, Notes, Standing, archivers
+from tests.unit.services.backup.archiving import rounds
 from tests.unit.services.backup.fakes import FakeClock, World
-from tests.unit.services.backup.made import DAY, catalogue, histories
-from tests.unit.services.backup.test_archive import rounds
-from tests.unit.services.backup.test_daemon import poll, tested  # noqa: F401 -- the fake stream
-from tests.unit.services.backup.test_retention import KEEPS, without
+from tests.unit.services.backup.made import DAY, KEEPS, catalogue, histories, without
+from tests.unit.services.backup.scheduling import (
+    poll,
+    tested,  # noqa: F401 -- the fake stream
+)
 
 YEAR, START, STEP = 365 * DAY, 1_800_000_000, DAY // 4
 ERRORS = [DAY, -DAY, YEAR, -YEAR]

@@ -18,10 +18,10 @@ from services.backup.backup_agent.plan import NEWEST, PlanError, Target, plan, p
 from services.backup.backup_agent.retention import expired
 from services.backup.backup_agent.schedule import Note, Notes, may_retry
 from services.backup.backup_agent.sql import SqlError
+from tests.unit.services.backup.archiving import back_up, blocked, rounds, skip, state
 from tests.unit.services.backup.fakes import FakeClock, FakeMember, FakeNotebook, FakeRepository, World
+from tests.unit.services.backup.history import History
 from tests.unit.services.backup.made import catalogue
-from tests.unit.services.backup.test_archive import back_up, rounds
-from tests.unit.services.backup.test_replicated import History
 
 STORE = """\
 a full name=a at=100 gtid=1-1-10 line=x.1.s
@@ -29,16 +29,6 @@ b full name=b at=300 gtid=1-1-30 line=x.1.s
 c full name=c at=350 gtid=1-1-35 line=x.1.s
 l logs at=400 first=0 last=40 line=x.1.s unknown=20.22.200
 """
-
-
-def skip(world: World, *numbers: int) -> None:
-    """A transaction that these members do not log."""
-    for n, member in enumerate(world.members, start=1):
-        member.commit(member.number + 1, logs=n not in numbers)
-
-
-def state(world: World, clock: FakeClock) -> str:
-    return health.of_archive(world.notes, clock.now, clock.now, "").state
 
 
 def test_a_restore_test_ends_at_a_gap() -> None:
@@ -118,11 +108,6 @@ def test_a_bootstrap_makes_one_backup_due(world: World, clock: FakeClock) -> Non
     (world.members[2].volume / ".galera-swarm" / "lineage").write_text("100/ef\n")
     rounds(world, clock, 20)
     assert world.notes["due"].at == world.notes["full"].at + 20
-
-
-def blocked(*_: object) -> None:
-    message = "no answer"
-    raise SqlError(message)
 
 
 @pytest.mark.parametrize("is_last", [True, False])

@@ -1,7 +1,6 @@
 """What an agent starts by itself, and what a backup records in the notebook. The stream is a fake."""
 
 import shutil
-from collections.abc import Callable, Sequence
 from dataclasses import replace
 from unittest.mock import Mock
 
@@ -9,46 +8,19 @@ import pytest
 
 from services.agent_common.gtid import Gtid
 from services.agent_common.waiting import wait_for
-from services.backup.backup_agent import daemon, prover, restore_test, stream, tables, take, timeline
-from services.backup.backup_agent.agent import Agent
+from services.backup.backup_agent import daemon, restore_test, stream, tables, take
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.notebook import TakenError, after_restore
 from services.backup.backup_agent.schedule import Note, latest_due, may_retry
 from services.backup.backup_agent.sql import SqlError
 from tests.unit.services.backup.fakes import FakeClock, World
-
-
-@pytest.fixture(autouse=True)
-def tested(world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Backups were switched on just now. Returns the members beside which a restore test was started."""
-    world.notes.update(born=Note("galera-1", clock.now), line=Note("galera-1", clock.now, "first"))
-    started: list[str] = []
-
-    def save(agent: Agent, tags: Sequence[str], *_: Callable[..., object]) -> stream.Taken:
-        assert (agent.config.backup_dir / "wish").exists(), "its clients are asked to leave first"
-        world.repository.add(*tags)
-        file = max(agent.config.data_dir.glob("log.*"))
-        return stream.Taken(
-            at=clock.now - 1, file=file.name, offset=file.stat().st_size, version="11.8.9-MariaDB", size=77
-        )
-
-    for module in (daemon, take, timeline):
-        monkeypatch.setattr(module, "server_version", lambda: "11.8.9")
-    monkeypatch.setattr(stream, "save", save)
-    monkeypatch.setattr(tables, "record", lambda *_: {1: Gtid(1, 1, 101)})
-    monkeypatch.setattr(prover, "request", lambda agent, _: started.append(agent.config.member))
-    return started
-
-
-def poll(world: World) -> list[str]:
-    """Polls every agent once. Returns the members that have been backed up."""
-    for n in (1, 2, 3):
-        daemon.Scheduler(world.agent(n)).poll()
-    return [entry.member for entry in world.repository.catalogue().backups]
+from tests.unit.services.backup.scheduling import poll, tested  # noqa: F401 -- an autouse fixture
 
 
 def test_the_first_backup_and_its_restore_test_start_at_once(
-    world: World, clock: FakeClock, tested: list[str]
+    world: World,
+    clock: FakeClock,
+    tested: list[str],  # noqa: F811
 ) -> None:
     assert poll(world) == ["galera-3"]
     (backup,) = world.repository.catalogue().backups

@@ -8,9 +8,8 @@ from services.backup.backup_agent.archive import Archiver
 from services.backup.backup_agent.catalogue import Marker
 from services.backup.backup_agent.plan import NEWEST, PlanError, plan
 from services.backup.backup_agent.schedule import Note
+from tests.unit.services.backup.archiving import back_up, blocked, reach, rounds, skip, state
 from tests.unit.services.backup.fakes import FakeClock, World
-from tests.unit.services.backup.test_archive import back_up, reach, rounds
-from tests.unit.services.backup.test_continuity import blocked, skip, state
 
 
 def degraded(world: World, clock: FakeClock, states: tuple[int, ...]) -> list[Archiver]:

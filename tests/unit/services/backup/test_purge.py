@@ -7,8 +7,8 @@ import pytest
 from services.backup.backup_agent import daemon, member_log, purge
 from services.backup.backup_agent.archive import Archiver
 from services.backup.backup_agent.schedule import Note
+from tests.unit.services.backup.archiving import back_up, reach, rounds
 from tests.unit.services.backup.fakes import FakeClock, World
-from tests.unit.services.backup.test_archive import back_up, reach, rounds
 
 
 @pytest.fixture(autouse=True)

@@ -2,27 +2,17 @@
 
 import pytest
 from hypothesis import given
-from hypothesis import strategies as st
 
 from services.backup.backup_agent import tidy
 from services.backup.backup_agent.catalogue import Catalogue, Keep
 from services.backup.backup_agent.plan import PlanError, Target, plan
 from services.backup.backup_agent.retention import expired
 from tests.unit.services.backup.fakes import World
-from tests.unit.services.backup.made import DAY, catalogue, histories
-
-KEEPS = st.builds(Keep, st.integers(1, 3), st.integers(0, 7), st.integers(0, 2), st.integers(0, 2))
+from tests.unit.services.backup.made import DAY, KEEPS, catalogue, histories, without
 
 
 def gone(found: Catalogue, keep: Keep, now: int, since: int = 0) -> set[str]:
     return expired(found, keep, now=now, since=since, running_from=0)
-
-
-def without(found: Catalogue, ids: set[str]) -> Catalogue:
-    return Catalogue(
-        backups=[entry for entry in found.backups if entry.id not in ids],
-        logs=[log for log in found.logs if log.id not in ids],
-    )
 
 
 def is_restorable(found: Catalogue, moment: int) -> bool:

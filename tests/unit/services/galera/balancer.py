@@ -24,3 +24,8 @@ def answer(shell: Shell, path: str, **notes: str) -> str:
         check=False,
     )
     return done.stdout.split(" ")[1] + " " + done.stdout.splitlines()[-1]
+
+
+# Version 1 UUIDs like Galera's: the third is the oldest, although its first characters sort highest.
+FIRST = "fffffff0-e5b0-11f1-8e0a-3f2f5b1c7d10/m3/172.16.100.9:3306"
+SECOND = "0000000a-e5b1-11f1-8e0a-3f2f5b1c7d11/m1/172.16.100.4:3306"

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.unit.services.galera.balancer import FIRST, SECOND, answer
 from tests.unit.services.galera.shell import Shell
-from tests.unit.services.galera.test_writer import FIRST, SECOND, answer
 
 
 @pytest.mark.parametrize(

@@ -3,9 +3,9 @@
 import os
 import time
 
+from tests.unit.services.galera.peers import asked, three
 from tests.unit.services.galera.shell import FakePeers, Shell
 from tests.unit.services.galera.tables import UUID_A, UUID_B
-from tests.unit.services.galera.test_exchange import asked, three
 
 
 def acquainted(peers: FakePeers) -> list[Shell]:

@@ -10,7 +10,7 @@ import pytest
 
 from tests.unit.services.galera.shell import FakePeers, Shell
 from tests.unit.services.galera.tables import UUID_A
-from tests.unit.services.galera.test_state import FIND, NULL, grastate, with_data
+from tests.unit.services.galera.volumes import FIND, NULL, grastate, with_data
 
 STAMP = "2024-03-28T01:03:00.697760Z 0 [Note] [MY-000000]"
 VIEW = f"""{STAMP} [Galera] ================================================

@@ -1,0 +1,131 @@
+"""The optional configuration keys that reach no object in the swarm."""
+
+from collections.abc import Mapping
+from typing import Any
+
+_OF_ONE = {
+    "os": "UBUNTU_22_64",
+    "billing": "monthly",
+    "localDisk": True,
+    "nicSpeed": 100,
+    "publicVlan": 11,
+    "publicSubnet": 111,
+    "privateVlan": 12,
+    "privateSubnet": 121,
+    "placementGroup": 13,
+    "spread": False,
+    "transient": False,
+    "tags": ["one"],
+    "notes": "one",
+    "userData": "one",
+    "postInstallUri": "https://example.com/one",
+    "protect": True,
+}
+
+#: Keys that reach no object in the swarm, with values that would show it if they did. Some exclude others,
+#: hence several configurations. Memory of a server reaches one only where `database.bufferPoolMb` is not set.
+ELSEWHERE: tuple[Mapping[str, Any], ...] = (
+    {
+        "cloud": {
+            "timeoutSeconds": 60,
+            "orderDoubtSeconds": 200,
+            "provisionTimeoutMinutes": 60,
+            "maxMonthlyCost": 1000,
+            "sshKeyFile": "another",
+            "sshOver": "private",
+        },
+        "servers": {
+            "datacenter": "dal13",
+            "cpus": 4,
+            "memoryMb": 8192,
+            "os": "UBUNTU_22_64",
+            "billing": "monthly",
+            "localDisk": True,
+            "disks": [25, 25],
+            "nicSpeed": 100,
+            "privateOnly": True,
+            "privateVlan": 12,
+            "privateSubnet": 121,
+            "placementGroup": 13,
+            "dedicatedHost": 14,
+            "transient": False,
+            "tags": ["all"],
+            "notes": "all",
+            "userData": "all",
+            "postInstallUri": "https://example.com/all",
+            "protect": True,
+            "overrides": {
+                "full-2": {"cpus": 2, "memoryMb": 16384, "disks": [100, 25]},
+                "full-3": {"dedicatedHost": 15},
+            },
+        },
+        "host": {
+            "updatePackages": True,
+            "dataDisk": {"device": "/dev/xvdc", "filesystem": "ext4"},
+            "dns": ["10.0.80.11"],
+            "searchDomains": ["example.com"],
+            "registryMirrors": ["http://10.141.0.3:5000"],
+            "registryAuth": [{"registry": "ghcr.io", "username": "ci", "password": "a-token"}],
+            "ntpServers": ["time.example.com"],
+            "logMaxSize": "5m",
+            "logMaxFiles": 3,
+            "trustedSubnets": ["10.0.0.0/8"],
+            "publicPorts": [{"port": 443, "sources": ["192.0.2.0/24"]}],
+            "labels": {"rack": "a"},
+        },
+        "swarm": {
+            "dataPathPort": 4790,
+            "addressPool": "172.20.0.0/16",
+            "addressPoolMask": 25,
+        },
+        "database": {
+            "initScripts": "init",
+            "databases": [{"name": "x", "charset": "latin1", "collation": "latin1_bin", "allowDrop": True}],
+            "users": [
+                {
+                    "name": "x",
+                    "host": "10.%",
+                    "password": "a-password-of-x",
+                    "previousPassword": "the-last-password-of-x",
+                    "requireTls": True,
+                    "maxConnections": 5,
+                    "grants": [{"on": "x.*", "privileges": ["SELECT"], "grantOption": True}],
+                }
+            ],
+            "absent": ["shop-3"],
+            "sstMethod": "mariabackup",
+            "upgradePast": ["11.4"],
+        },
+        "aerospike": {"timeoutSeconds": 600},
+        "wordpress": {
+            "title": "Another",
+            "adminUser": "another",
+            "privileges": ["ALL"],
+            "adminEmail": "another@example.com",
+            "adminPassword": "another-password",
+            "uploads": {"startEmpty": True},
+        },
+        "consul": {"resolver": False},
+    },
+    {
+        "servers": {
+            "cpus": None,
+            "memoryMb": None,
+            "flavor": "B1_4X16X100",
+            "os": None,
+            "image": "2e61f677-752b-4020-a447-b138f5daa387",
+            "disks": [100, 25],
+            "publicVlan": 11,
+            "publicSubnet": 111,
+            "spread": True,
+            "securityGroup": True,
+            "overrides": {
+                "full-2": _OF_ONE,
+                "full-3": {"flavor": "B1_8X32X100", "image": "5c35baf2-8a5b-4ed3-9d4d-1e8bfbd0ee6f"},
+            },
+        },
+        "host": {"firewall": False},
+        "loadBalancer": {"public": ["writer"]},
+    },
+    {"servers": {"fallbackDatacenters": ["dal13"]}},
+)
