@@ -4,7 +4,8 @@ import importlib
 import socket
 import subprocess
 import threading
-from contextlib import nullcontext
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
 from types import ModuleType
 from typing import Any, cast
 
@@ -61,8 +62,10 @@ def fake_stack(members: Members, patch: pytest.MonkeyPatch, *operations: ModuleT
 class FakeHost(Host):
     """Runs commands here, in place of `ssh`."""
 
-    def openssh(self, command, *, terminal=False):
-        return nullcontext(["bash", "-c", command])
+    @contextmanager
+    def openssh(self, command: str | None, **_: bool) -> Iterator[list[str]]:
+        assert command is not None
+        yield ["bash", "-c", command]
 
 
 FAKE_HOST = FakeHost(name="db-1", login=Login(address="here"), members={})
