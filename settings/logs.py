@@ -6,7 +6,7 @@ from settings.binary_log import option_names
 from settings.model.database import Database
 
 #: A member links this directory into its state directory, which no SST or backup copies or deletes
-#: (`keep_logs` in services/galera/server/server.sh).
+#: (`link_log_directories` in services/galera/server/server.sh).
 DIRECTORY: Final = "/var/log/galera-swarm"
 
 #: What `database.myCnf` must leave alone while the key is on.

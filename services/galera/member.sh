@@ -15,7 +15,7 @@
 readonly exchange_port=4569 peers_dir=$keep_dir/peers
 readonly read_only_table=$data_dir/mysql/galera_swarm_read_only.frm read_only_file=$run_dir/read-only # read_only.sh
 readonly crowded_file=$run_dir/crowded.cnf # poll.sh
-readonly failed_transfers=$keep_dir/sst-failures # COUNT TIME of consecutive failures (donor.sh)
+readonly sst_failures_file=$keep_dir/sst-failures # COUNT TIME of consecutive failures (donor.sh)
 readonly mark_file=$data_dir/galera-swarm-mark # state.sh
 readonly health_port=9200 null_uuid=00000000-0000-0000-0000-000000000000
 readonly uuid_pattern='[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'
@@ -39,11 +39,11 @@ clear_reason() { rm -f "$run_dir/reason"; }
 
 # Writes a state file. Other processes read it concurrently, so it is replaced atomically.
 note() { # FILE TEXT; not synced to disk
-    local result draft
+    local result temp_file
     read_id
-    draft=$1.${result:0:8}
-    { printf '%s\n' "$2" >"$draft" && mv -f "$draft" "$1"; } 2>/dev/null && return
-    rm -f "$draft" # probably a full volume; the caller reports it
+    temp_file=$1.${result:0:8}
+    { printf '%s\n' "$2" >"$temp_file" && mv -f "$temp_file" "$1"; } 2>/dev/null && return
+    rm -f "$temp_file" # probably a full volume; the caller reports it
     return 1
 }
 
@@ -54,16 +54,16 @@ note_durably() { # FILE TEXT; survives a power cut once this returns
 }
 
 _note_durably() {
-    local result draft
+    local result temp_file
     read_id
-    draft=$1.${result:0:8}
-    { printf '%s\n' "$2" >"$draft" && sync "$draft" && mv -f "$draft" "$1"; } 2>/dev/null &&
+    temp_file=$1.${result:0:8}
+    { printf '%s\n' "$2" >"$temp_file" && sync "$temp_file" && mv -f "$temp_file" "$1"; } 2>/dev/null &&
         sync "${1%/*}" && return
-    rm -f "$draft"
+    rm -f "$temp_file"
     return 1
 }
 
-keep_reserve() { # reserves space, since views and votes must be recorded even on a full volume
+reserve_disk_space() { # reserves space, since views and votes must be recorded even on a full volume
     [[ ! -s $keep_dir/reserve ]] || return 0
     { head -c 65536 /dev/urandom >"$keep_dir/reserve" && chown mysql: "$keep_dir/reserve"; } 2>/dev/null ||
         rm -f "$keep_dir/reserve"
@@ -79,7 +79,7 @@ room_left() { # [KIB]; prints a suffix for messages if less than that is free, b
 disk_full_or() { if [[ -n $(room_left) ]]; then printf disk-full; else printf '%s' "$1"; fi; } # CODE
 
 # Frequent reads avoid a subshell: every read_* function that "returns" text leaves it in the variable `result`. Their
-# counterparts (noted, new_id, phase, server_line) print it.
+# counterparts (noted, new_id, phase, server_series) print it.
 read_note() { # FILE [default]: its first line
     result=""
     if [[ -r $1 ]]; then
@@ -114,11 +114,11 @@ new_id() {
     printf '%s' "$result"
 }
 
-# Wakes keep_claim after a change to a state file that it depends on. Writes only if the FIFO is empty, so it never
+# Wakes routing_loop after a change to a state file that it depends on. Writes only if the FIFO is empty, so it never
 # fills up and blocks, even if its reader has died.
-tell_news() { [[ ! -p $run_dir/news ]] || { read -r -t 0 || echo >&0; } <>"$run_dir/news"; }
+wake_routing_loop() { [[ ! -p $run_dir/news ]] || { read -r -t 0 || echo >&0; } <>"$run_dir/news"; }
 
-set_phase() { note "$run_dir/phase" "$1" && tell_news; }
+set_phase() { note "$run_dir/phase" "$1" && wake_routing_loop; }
 
 # The phase that peers see: the entrypoint's phase, refined by the status that the server last passed to notify. A
 # server that has been in the Primary component and no longer is has the phase nonprimary.
@@ -168,16 +168,16 @@ take_lock() { # DESCRIPTOR [now]; waits for the lock, or with `now` returns 1 if
 
 # Images older than the mariadb-* names only have the mysql* ones.
 program() { # NAME...: the first that exists
-    local one
-    for one in "$@"; do
-        command -v "$one" && return
+    local name
+    for name in "$@"; do
+        command -v "$name" && return
     done
     say "This image has none of the programs $*" >&2
     return 1
 }
 
 # Returns the release series of this image's server as a number: 1011 for 10.11.14; "-" if unknown.
-read_server_line() {
+read_server_series() {
     read_note "$run_dir/server"
     if [[ $result =~ ^([0-9]+)\.([0-9]+)\. ]]; then
         result=$((BASH_REMATCH[1] * 100 + BASH_REMATCH[2]))
@@ -186,9 +186,9 @@ read_server_line() {
     fi
 }
 
-server_line() {
+server_series() {
     local result
-    read_server_line
+    read_server_series
     printf '%s' "$result"
 }
 
@@ -196,8 +196,8 @@ server_line() {
 pause() { # SECONDS
     [[ -n ${pause_fd-} ]] || exec {pause_fd}<> <(:)
     read -r -t "$1" -u "$pause_fd" || :
-    keep_seconds
+    keep_seconds_monotonic
 }
 
 # SECONDS follows the server's clock. If that is set back by a year, every wait would last a year longer.
-keep_seconds() { ((SECONDS >= ${kept_seconds:-0})) || SECONDS=${kept_seconds:-0}; kept_seconds=$SECONDS; }
+keep_seconds_monotonic() { ((SECONDS >= ${last_seconds:-0})) || SECONDS=${last_seconds:-0}; last_seconds=$SECONDS; }

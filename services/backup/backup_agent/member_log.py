@@ -43,7 +43,7 @@ class Checks:
 
 
 def log_directory(agent: Agent) -> Path:
-    """Return where the member's binary log is in its volume (keep_logs in
+    """Return where the member's binary log is in its volume (link_log_directories in
     services/galera/server/server.sh).
     """
     directory = Path(agent.cluster.own.value("SELECT @@log_bin_basename")).parent
@@ -130,7 +130,7 @@ class MemberLog:
         return self._created(self.names[0]) - 1
 
     def _hidden_after(self, number: int) -> Skip | None:
-        """Return the unlogged writes whose numbers a bootstrap has used again (note_last_gtid in
+        """Return the unlogged writes whose numbers a bootstrap has used again (record_last_gtid in
         galera/state.sh).
         """
         noted = text_of(self._agent.config.data_dir / "galera-swarm-bootstraps")

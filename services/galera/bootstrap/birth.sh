@@ -10,9 +10,9 @@
 #   born          the permit that was used
 # In the data directory, galera-swarm-birth has the permit that created the data; an SST removes it.
 
-see_permit() {
+load_permit() {
     local permit
-    put_refused_away
+    archive_refused_permit
     permit=$(noted "$keep_dir/birth/permit")
     [[ $permit =~ ^[A-Za-z0-9._:-]{1,200}$ ]] || permit=""
     if [[ -n $permit && $permit == "$(noted "$keep_dir/born")" ]]; then # killed between the two steps of finish_initial_bootstrap
@@ -48,16 +48,16 @@ refuse_initial_bootstrap() { # REASON
     reason="$1$(room_left)"
     say "Initial bootstrap failed: ${reason//$'\n'/$'\n'galera-swarm:   | }"
     rm -rf "$keep_dir/newborn.tmp"
-    note_durably "$keep_dir/birth/reason" "$reason" && put_refused_away
+    note_durably "$keep_dir/birth/reason" "$reason" && archive_refused_permit
 }
 
-put_refused_away() { # also called at startup, in case a kill interrupted refuse_initial_bootstrap
+archive_refused_permit() { # also called at startup, in case a kill interrupted refuse_initial_bootstrap
     [[ -e $keep_dir/birth/reason ]] || return 0
     rm -rf "$keep_dir/refused" "$keep_dir/birth/initdb.d"
     mv "$keep_dir/birth" "$keep_dir/refused" && sync "$keep_dir"
 }
 
-setup_server() { # DATADIR OPTION...
+run_setup_server() { # DATADIR OPTION...
     local dir=$1 server
     shift
     server=$(program mariadbd mysqld) || return 1
@@ -66,11 +66,11 @@ setup_server() { # DATADIR OPTION...
 
 # Moves the new data into place. Each entry is renamed atomically, so after a kill the next start moves the rest.
 place_initial_data() {
-    local one
+    local entry
     [[ -d $keep_dir/newborn ]] || return 0
-    for one in "$keep_dir"/newborn/* "$keep_dir"/newborn/.[!.]*; do
-        [[ -e $one ]] || continue
-        mv "$one" "$data_dir/" || return 1
+    for entry in "$keep_dir"/newborn/* "$keep_dir"/newborn/.[!.]*; do
+        [[ -e $entry ]] || continue
+        mv "$entry" "$data_dir/" || return 1
     done
     sync "$data_dir" && rmdir "$keep_dir/newborn" && sync "$keep_dir"
 }
@@ -95,7 +95,7 @@ load_time_zones() {
     client=$(program mariadb mysql 2>/dev/null) && program mariadb-tzinfo-to-sql mysql_tzinfo_to_sql >/dev/null 2>&1 || return 0
     login=$(mktemp "$run_dir/login.XXXXXXXX") || return 1
     client_config "$login" root "$secrets_dir/galera_root_password"
-    until have_time_zones 2>"$errors_file" || ! kill -0 "$server_pid" 2>/dev/null; do
+    until ensure_time_zones 2>"$errors_file" || ! kill -0 "$server_pid" 2>/dev/null; do
         ((++tries < 5)) || { say "Could not load the time zones; retrying at the next start: $(last_errors "$errors_file")" && break; }
         pause 3
     done
@@ -103,7 +103,7 @@ load_time_zones() {
 }
 
 # A partial load cannot be rolled back, so the file zones marks a load in progress.
-have_time_zones() { # needs client and login
+ensure_time_zones() { # needs client and login
     local known
     if [[ ! -e $keep_dir/zones ]]; then
         known=$(timeout 10 "$client" --defaults-file="$login" -NBe 'SELECT COUNT(*) FROM mysql.time_zone_name') || return 1

@@ -1,38 +1,38 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Runs the init scripts once, in name order, against a private server on the new data. They may be scripts written for
-# the official image (stock.sh), or dumps of other servers (adapt_dump and renew_accounts in flavor.sh).
+# the official image (stock.sh), or dumps of other servers (adapt_dump and recreate_accounts in flavor.sh).
 
-: "${stock_scripts:=/docker-entrypoint-initdb.d}"
-: "${patience_script:=600}" # seconds that a script may run without visible progress
+: "${image_scripts_dir:=/docker-entrypoint-initdb.d}"
+: "${script_idle_timeout:=600}" # seconds that a script may run without visible progress
 
 run_init_scripts() { # DATADIR
-    local dir=$1 one failed=""
+    local dir=$1 script failed=""
     local -a scripts=()
     find_init_scripts
     ((${#scripts[@]})) || return 0
     : >"$run_dir/scripts.begun"
     start_setup_server "$dir" "$secrets_dir/galera_root_password" || return 1
-    make_declared_database || failed=yes
-    for one in "${scripts[@]}"; do
+    create_declared_database || failed=yes
+    for script in "${scripts[@]}"; do
         [[ -z $failed ]] || break
-        keep_access "$dir" && run_init_script "$one" "$dir" || failed=yes
+        restore_root_access "$dir" && run_init_script "$script" "$dir" || failed=yes
     done
     if ! stop_setup_server && [[ -z $failed ]]; then
         failure="the server exited during the init scripts: $(last_errors "$run_dir/newborn.log")"
         return 1
     fi
-    [[ -z $failed ]] && forget_replication_from_nobody "$dir" && renew_accounts "$dir" statements_against_declared
+    [[ -z $failed ]] && remove_sourceless_replication "$dir" && recreate_accounts "$dir" drop_declared_accounts_sql
 }
 
-keep_access() { # DATADIR; a dump may have replaced the accounts, and the new ones may already be in effect
+restore_root_access() { # DATADIR; a dump may have replaced the accounts, and the new ones may already be in effect
     init_client -e 'DO 0' 2>/dev/null ||
-        { stop_setup_server && renew_accounts "$1" && start_setup_server "$1" "$secrets_dir/galera_root_password"; }
+        { stop_setup_server && recreate_accounts "$1" && start_setup_server "$1" "$secrets_dir/galera_root_password"; }
 }
 
 # A dump may set a replication position (--master-data). It is kept only if a source host, the fourth line of
 # master.info, is set too.
-forget_replication_from_nobody() { # DATADIR, while no server runs
+remove_sourceless_replication() { # DATADIR, while no server runs
     [[ ! -e $1/master.info || -n $(sed -n 4p "$1/master.info") ]] ||
         rm -f "$1"/{master,multi-master,relay-log}.info "$1"/*-relay-bin.*
 }
@@ -40,25 +40,25 @@ forget_replication_from_nobody() { # DATADIR, while no server runs
 # Sets scripts to the files that came with the permit and those in the image. Links the former into the image's
 # directory, since scripts may refer to each other by that path.
 find_init_scripts() {
-    local one LC_ALL=C
-    for one in "$stock_scripts"/*; do
-        [[ ! -f $one || -L $one ]] || scripts+=("$one")
+    local script LC_ALL=C
+    for script in "$image_scripts_dir"/*; do
+        [[ ! -f $script || -L $script ]] || scripts+=("$script")
     done
     set -- "$keep_dir"/birth/initdb.d/*
     [[ -f $1 ]] || return 0
     scripts=("$@" "${scripts[@]}")
-    ln -sf "$@" "$stock_scripts/" 2>/dev/null || :
+    ln -sf "$@" "$image_scripts_dir/" 2>/dev/null || :
 }
 
 # Creates the default database for scripts that select none, unless a script creates it.
-make_declared_database() {
-    local name charset collation one
+create_declared_database() {
+    local name charset collation script
     declared_database=""
     read -r name charset collation <<<"$(noted "$keep_dir/birth/database")"
     [[ -n $name ]] || return 0
     declared_database=$name
-    for one in "${scripts[@]}"; do
-        ! unpacked "$one" 2>/dev/null | creates_database "$name" || return 0
+    for script in "${scripts[@]}"; do
+        ! decompress "$script" 2>/dev/null | creates_database "$name" || return 0
     done
     init_client <<<"CREATE DATABASE IF NOT EXISTS \`$name\` CHARACTER SET $charset COLLATE $collation" 2>"$run_dir/client.err" ||
         { failure="the database $name could not be created: $(last_errors "$run_dir/client.err")" && return 1; }
@@ -71,9 +71,9 @@ creates_database() { # NAME (a script on stdin)
 }
 
 # Replaces a dump's USE `mysql` where its system tables are incompatible with ours.
-readonly foreign_accounts="SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'accounts of another kind of server: dump with --databases';"
+readonly foreign_accounts_error="SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'accounts of another kind of server: dump with --databases';"
 
-statements_against_declared() { # drops the accounts that the Pulumi program creates later
+drop_declared_accounts_sql() { # drops the accounts that the Pulumi program creates later
     local user host
     [[ -e $keep_dir/birth/accounts ]] || return 0
     while read -r user host; do
@@ -84,21 +84,21 @@ statements_against_declared() { # drops the accounts that the Pulumi program cre
 # ---- one script --------------------------------------------------------------------------------------------------
 
 run_init_script() { # FILE DATADIR; sets failure
-    local name=${1##*/} output_file=$2/init-script.out pid status guard follower
+    local name=${1##*/} output_file=$2/init-script.out pid status watchdog_pid tail_pid
     say "Initial bootstrap: running the init script $name"
     rm -f "$run_dir/script.idle"
-    play_script "$1" </dev/null >"$output_file" 2>&1 &
+    execute_script "$1" </dev/null >"$output_file" 2>&1 &
     pid=$!
-    tail --pid="$pid" -s 0.2 -n +1 -f "$output_file" | without_secrets &
-    follower=$!
-    end_idle_script "$pid" "$2" &
-    guard=$!
+    tail --pid="$pid" -s 0.2 -n +1 -f "$output_file" | mask_secrets &
+    tail_pid=$!
+    kill_idle_script "$pid" "$2" &
+    watchdog_pid=$!
     wait "$pid" 2>/dev/null
     status=$?
-    kill "$guard" 2>/dev/null
-    wait "$follower"
+    kill "$watchdog_pid" 2>/dev/null
+    wait "$tail_pid"
     if [[ -e $run_dir/script.idle ]]; then
-        failure="the init script $name did nothing for $patience_script s and was killed: is it waiting for input?"
+        failure="the init script $name did nothing for $script_idle_timeout s and was killed: is it waiting for input?"
     elif ((status != 0)); then
         failure="the init script $name failed: $(last_errors "$output_file")"
     fi
@@ -106,21 +106,21 @@ run_init_script() { # FILE DATADIR; sets failure
     return "$status"
 }
 
-play_script() { # FILE
+execute_script() { # FILE
     case ${1,,} in
-    *.sql | *.sql.gz | *.sql.xz | *.sql.zst) play_sql "$1" ;;
-    *.sh) play_shell "$1" ;;
+    *.sql | *.sql.gz | *.sql.xz | *.sql.zst) execute_sql_script "$1" ;;
+    *.sh) execute_shell_script "$1" ;;
     *) say "Initial bootstrap: skipping ${1##*/}, which is neither SQL nor a shell script" ;;
     esac
 }
 
-play_sql() { # FILE
+execute_sql_script() { # FILE
     local -a into=()
     [[ -z $declared_database ]] || ! init_client -e "USE \`$declared_database\`" 2>/dev/null || into=("--database=$declared_database")
-    unpacked "$1" | adapt_dump "$1" | init_client "${into[@]}"
+    decompress "$1" | adapt_dump "$1" | init_client "${into[@]}"
 }
 
-unpacked() { # FILE; detects compression by content, not by name
+decompress() { # FILE; detects compression by content, not by name
     case $(head -c 4 "$1" | od -An -tx1 | tr -d ' \n') in
     1f8b*) gzip -dc "$1" ;;
     fd377a58) xz -dc "$1" ;;
@@ -130,7 +130,7 @@ unpacked() { # FILE; detects compression by content, not by name
 }
 
 # Root's password arrives on a descriptor and stays a shell variable, never an argument or in the environment.
-play_shell() { # FILE
+execute_shell_script() { # FILE
     [[ $1 != "$keep_dir"/* ]] || LC_ALL=C sed -i '1s/^\xef\xbb\xbf//; s/\r$//' "$1"
     # shellcheck disable=SC2016 # expanded by that shell
     as_mysql env HOME="$run_dir/home" MYSQL_HOME="$run_dir/home" SOCKET="$run_dir/newborn.sock" \
@@ -139,13 +139,13 @@ play_shell() { # FILE
 }
 
 # Kills a script that makes no progress: no output, no change in the data's size, and under 5 s of the server's CPU.
-end_idle_script() { # PID DATADIR
-    local seen="" now since=$SECONDS
+kill_idle_script() { # PID DATADIR
+    local last_activity="" activity since=$SECONDS
     while pause 3; do
-        now="$(du -sk "$2" 2>/dev/null | cut -f 1) $(stat -c %s "$2/init-script.out")"
-        now+=" $(awk '{ print int(($14 + $15) / 500) }' "/proc/$(noted "$setup_pid_file")/stat" 2>/dev/null)"
-        [[ $now == "$seen" ]] || { seen=$now && since=$SECONDS; }
-        ((SECONDS - since >= patience_script)) || continue
+        activity="$(du -sk "$2" 2>/dev/null | cut -f 1) $(stat -c %s "$2/init-script.out")"
+        activity+=" $(awk '{ print int(($14 + $15) / 500) }' "/proc/$(noted "$setup_pid_file")/stat" 2>/dev/null)"
+        [[ $activity == "$last_activity" ]] || { last_activity=$activity && since=$SECONDS; }
+        ((SECONDS - since >= script_idle_timeout)) || continue
         : >"$run_dir/script.idle"
         printf '%s\n' "$1" | with_descendants | xargs -r kill -KILL 2>/dev/null # some may have exited
         return
@@ -156,11 +156,11 @@ last_errors() { # FILE...; the last error lines, or else the last lines
     local text
     text=$(tail -qn 200 "$@" 2>/dev/null)
     text=$(grep -aE '^ERROR|\[ERROR\]' <<<"$text" | grep -av 'Aborting$' || grep -av '^[[:space:]]*$' <<<"$text")
-    tail -n 3 <<<"${text:-it printed nothing}" | without_secrets
+    tail -n 3 <<<"${text:-it printed nothing}" | mask_secrets
 }
 
 # Masks root's password, also in shell-quoted form, and passwords in SQL statements. Any output may contain them.
-without_secrets() {
+mask_secrets() {
     LC_ALL=C awk -v file="$secrets_dir/galera_root_password" '
         function hide(text, word, at, done) {
             while (word != "" && (at = index(text, word))) {
@@ -198,7 +198,7 @@ stop_setup_server() { # setup_pid is only the wrapping shell; killing it would l
 
 start_setup_server() { # DATADIR ROOT_PASSWORD_FILE OPTION...; sets failure
     mkdir -p "$run_dir/home" "${setup_pid_file%/*}" && chown mysql: "${setup_pid_file%/*}" || return 1
-    setup_server "$1" --socket="$run_dir/newborn.sock" --log-error="$run_dir/newborn.log" --pid-file="$setup_pid_file" \
+    run_setup_server "$1" --socket="$run_dir/newborn.sock" --log-error="$run_dir/newborn.log" --pid-file="$setup_pid_file" \
         --max-allowed-packet=1G "${@:3}" &
     setup_pid=$!
     init_client_config "$2" || return 1

@@ -3,7 +3,7 @@
 # Questions about a member's answer that several rules ask.
 # Reads: self, answered, known and field, which decide.sh describes.
 
-_is_given_up() { # MEMBER: has the operator discarded the data that it holds now?
+_is_discarded() { # MEMBER: has the operator discarded the data that it holds now?
     local discard=${field[$1.discard]}
     case ${field[$1.data]} in
     position) [[ $discard == "${field[$1.uuid]}" ]] ;;
@@ -14,7 +14,7 @@ _is_given_up() { # MEMBER: has the operator discarded the data that it holds now
 }
 
 _has_cluster_data() { # MEMBER: does it have a position in the deciding member's cluster, not discarded?
-    [[ ${field[$1.data]} == position && ${field[$1.uuid]} == "${field[$self.uuid]}" ]] && ! _is_given_up "$1"
+    [[ ${field[$1.data]} == position && ${field[$1.uuid]} == "${field[$self.uuid]}" ]] && ! _is_discarded "$1"
 }
 
 # Did MEMBER park because a Primary component continued without it, and has a member of that component

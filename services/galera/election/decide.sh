@@ -69,7 +69,7 @@ decide() {
     local LC_ALL=C
     local self="" absent="" waited="" member
     local -A known=() epoch_of=() conflict=() field=()
-    _decide_read || return 1
+    _parse_table || return 1
     local -a answered=("${!known[@]}")
     _sort answered
 

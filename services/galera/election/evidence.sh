@@ -38,20 +38,20 @@ show_evidence() { # SECONDS VERDICT  (answers of the others on stdin)
 
 _show_answer() { # LINE
     local pair text
-    local -A a=()
+    local -A fields=()
     for pair in $1; do
-        [[ $pair != *=* ]] || a[${pair%%=*}]=${pair#*=}
+        [[ $pair != *=* ]] || fields[${pair%%=*}]=${pair#*=}
     done
-    text="${a[member]} at ${a[address]}: ${a[phase]}"
-    if [[ ${a[phase]} == primary ]]; then
-        text+=" in ${a[uuid]}"
+    text="${fields[member]} at ${fields[address]}: ${fields[phase]}"
+    if [[ ${fields[phase]} == primary ]]; then
+        text+=" in ${fields[uuid]}"
     else
-        text+=", $(state_text "${a[data]}" "${a[uuid]}" "${a[seqno]}" "${a[safe]}" "${a[flaw]-}")"
+        text+=", $(state_text "${fields[data]}" "${fields[uuid]}" "${fields[seqno]}" "${fields[safe]}" "${fields[flaw]-}")"
     fi
-    [[ ${a[view]} == - ]] || text+=", last view ${a[view_uuid]}:${a[view_seqno]} ${a[view]//,/ }"
-    [[ ${a[lineage]} == - ]] || text+=", bootstrapped again at $(_last_points "${a[lineage]}")"
-    [[ ${a[vote]} == - ]] || text+=", vote promised to ${a[vote]%%/*}"
-    [[ ${a[permit]} != yes ]] || text+=", has the bootstrap permit"
+    [[ ${fields[view]} == - ]] || text+=", last view ${fields[view_uuid]}:${fields[view_seqno]} ${fields[view]//,/ }"
+    [[ ${fields[lineage]} == - ]] || text+=", bootstrapped again at $(_last_points "${fields[lineage]}")"
+    [[ ${fields[vote]} == - ]] || text+=", vote promised to ${fields[vote]%%/*}"
+    [[ ${fields[permit]} != yes ]] || text+=", has the bootstrap permit"
     say "  $text"
 }
 

@@ -9,7 +9,7 @@ _rule_join_primary() {
     for member in "${answered[@]}"; do
         if [[ ${field[$member.phase]} == primary && $member != "$self" ]]; then
             primaries+=("$member")
-            lineage=$(lineage_longer "$lineage" "${field[$member.lineage]}")
+            lineage=$(longer_lineage "$lineage" "${field[$member.lineage]}")
         fi
     done
     if ((${#primaries[@]} == 0)); then
@@ -48,18 +48,18 @@ _park_for_two_primary_clusters() { # PRIMARY...
 # Two Primary components share a cluster UUID if one was promoted while the other was unreachable. A joiner
 # would connect the two, so the component that was left behind has to stop first.
 _hold_for_split_brain() { # PRIMARY...
-    local one other parting
-    for one in "$@"; do
+    local member other fork_seqno
+    for member in "$@"; do
         for other in "$@"; do
-            if ! _apart "$one" "$other"; then
+            if ! _in_disjoint_views "$member" "$other"; then
                 continue
-            elif _left_behind "$one" "$other"; then
+            elif _was_left_behind "$member" "$other"; then
                 _verdict wait split-brain-resolving \
-                    "$one is also Primary, in a component that $other diverged from at seqno $parting" \
-                    "$one stops, which it does automatically when it reaches $other"
+                    "$member is also Primary, in a component that $other diverged from at seqno $fork_seqno" \
+                    "$member stops, which it does automatically when it reaches $other"
                 return 0
-            elif ! _left_behind "$other" "$one"; then
-                local views="${field[$one.view]} and ${field[$other.view]}"
+            elif ! _was_left_behind "$other" "$member"; then
+                local views="${field[$member.view]} and ${field[$other.view]}"
                 _verdict park split-brain "two components of one cluster are Primary: $views" \
                     "you stop the wrong one"
                 return 0
@@ -80,17 +80,17 @@ _park_for_older_release() { # PRIMARY...
         fi
     done
     _verdict park image-too-old \
-        "this member runs $(_as_release "$own"), and all Primary members run $(_as_release "$theirs")" \
+        "this member runs $(_format_series "$own"), and all Primary members run $(_format_series "$theirs")" \
         "\`galera-swarm up\` gives it their image"
 }
 
-_as_release() { printf '%d.%d' "$(($1 / 100))" "$(($1 % 100))"; } # SERIES: prints 10.11 for 1011
+_format_series() { printf '%d.%d' "$(($1 / 100))" "$(($1 % 100))"; } # SERIES: prints 10.11 for 1011
 
 # Joining overwrites whatever is not part of the Primary component's history. If that is allowed, there is no
 # verdict, and the variable named DISCARD gets the reason: yes (the operator) or views (nothing is lost).
 _hold_for_own_data() { # DISCARD UUID LINEAGE PRIMARY...
     local discard_name=$1 uuid=$2 lineage=$3 primaries=("${@:4}")
-    local data=${field[$self.data]} own=${field[$self.uuid]} obstacle parting=""
+    local data=${field[$self.data]} own=${field[$self.uuid]} obstacle fork_seqno=""
     if [[ $data == unknown ]]; then
         _verdict wait recovering "this member's position is not known" "crash recovery finishes"
         return 0
@@ -98,16 +98,16 @@ _hold_for_own_data() { # DISCARD UUID LINEAGE PRIMARY...
         obstacle=foreign
     elif [[ $data == position && $own != "$uuid" ]]; then
         obstacle="other-cluster"
-    elif [[ $data == position ]] && _parted "$self" "$lineage" ""; then
+    elif [[ $data == position ]] && _has_diverged "$self" "$lineage" ""; then
         obstacle=diverged
     else
         return 1
     fi
 
-    if [[ $obstacle == diverged ]] && _has_only_views_after "$self" "$parting"; then
+    if [[ $obstacle == diverged ]] && _has_only_views_after "$self" "$fork_seqno"; then
         printf -v "$discard_name" views
         return 1
-    elif _is_given_up "$self"; then
+    elif _is_discarded "$self"; then
         printf -v "$discard_name" yes
         return 1
     elif [[ $obstacle == foreign ]]; then
@@ -116,13 +116,13 @@ _hold_for_own_data() { # DISCARD UUID LINEAGE PRIMARY...
             "you move the data away, or delete it with \`galera-swarm discard\` (discard foreign)"
     elif [[ $obstacle == other-cluster ]]; then
         _verdict park other-cluster \
-            "this member's data is at $(_at "$self"), and joining the cluster $uuid would delete it" \
+            "this member's data is at $(_position_of "$self"), and joining the cluster $uuid would delete it" \
             "you move the data away, or delete it with \`galera-swarm discard\` (discard $own)"
     else
-        local fork="the Primary component diverged at seqno $parting"
-        _verdict park diverged "this member holds transactions up to $(_at "$self"), but $fork" \
+        local fork="the Primary component diverged at seqno $fork_seqno"
+        _verdict park diverged "this member holds transactions up to $(_position_of "$self"), but $fork" \
             "you delete them with \`galera-swarm discard\` (discard $own)" \
-            ahead "$(_with_their_views "${primaries[@]}")"
+            ahead "$(_with_view_members "${primaries[@]}")"
     fi
 }
 
@@ -131,7 +131,7 @@ _has_only_views_after() { # MEMBER SEQNO
     [[ ${field[$1.quiet]} != - ]] && ((${field[$1.quiet]} <= $2 + 1))
 }
 
-_with_their_views() { # MEMBER...: prints a list of these members and every member of their views
+_with_view_members() { # MEMBER...: prints a list of these members and every member of their views
     local member name names=""
     for member in "$@"; do
         for name in "$member" ${field[$member.view]//,/ }; do

@@ -81,7 +81,7 @@ _rule_park_without_last_view() { # VIEW REQUIRED
         return 1
     elif _is_forced; then
         _verdict bootstrap forced-bootstrap \
-            "no member is left to wait for, and the operator forces a bootstrap from $(_at "$self")" "" \
+            "no member is left to wait for, and the operator forces a bootstrap from $(_position_of "$self")" "" \
             winner "$self" voters "$(_peers)"
     elif [[ -n $view ]]; then
         _verdict park all-absent "every member of the last Primary view is declared absent" \
@@ -90,7 +90,7 @@ _rule_park_without_last_view() { # VIEW REQUIRED
         local until="a member that knows it answers, a member becomes Primary"
         _verdict park no-last-view \
             "no reachable member knows the last Primary view, so any member may hold newer transactions" \
-            "$until, or \`galera-swarm consent\` forces a bootstrap from $(_at "$self")"
+            "$until, or \`galera-swarm consent\` forces a bootstrap from $(_position_of "$self")"
     fi
 }
 

@@ -7,7 +7,7 @@
 # points; SEQNO/0 replaces the points in between, with the seqno of the first one omitted.
 # File: the lineage; after a bootstrap, a second line holds the previous lineage.
 
-lineage_half=24 # points kept at each end
+lineage_end_points=24 # points kept at each end
 
 # Prints LINEAGE extended by a bootstrap at SEQNO. Drops points beyond SEQNO: they were copied from a Primary
 # component that this member then failed to join.
@@ -18,32 +18,32 @@ lineage_with() { # LINEAGE SEQNO ID
         unset 'points[-1]'
     done
     points+=("$2/$3")
-    if ((${#points[@]} > 2 * lineage_half + 1)); then
-        points=("${points[@]:0:lineage_half}" "${points[lineage_half]%%/*}/0" "${points[@]:lineage_half + 2}")
+    if ((${#points[@]} > 2 * lineage_end_points + 1)); then
+        points=("${points[@]:0:lineage_end_points}" "${points[lineage_end_points]%%/*}/0" "${points[@]:lineage_end_points + 2}")
     fi
     (IFS=, && printf '%s' "${points[*]}")
 }
 
 # Finds where OTHER forked from LINEAGE: its first point after the last shared one. Sets parting to that seqno;
 # returns 1 if OTHER has no such point. Omitted points (SEQNO/0) never count as shared.
-lineage_parting() { # LINEAGE OTHER
+find_lineage_fork() { # LINEAGE OTHER
     local -a points=()
     local i
-    parting=""
+    fork_seqno=""
     [[ $2 == - ]] || IFS=, read -ra points <<<"$2"
     for ((i = ${#points[@]} - 1; i >= 0; i--)); do
         [[ ${points[i]} == */0 || ,$1, != *,"${points[i]}",* ]] || break
-        parting=${points[i]%%/*}
+        fork_seqno=${points[i]%%/*}
     done
-    [[ -n $parting ]]
+    [[ -n $fork_seqno ]]
 }
 
 # Prints the more complete of two lineages from one component, since a member may have lost its state files.
-lineage_longer() { # LINEAGE OTHER
-    local one=${1##*,} other=${2##*,}
+longer_lineage() { # LINEAGE OTHER
+    local own=${1##*,} other=${2##*,}
     if [[ $1 == - ]]; then
         printf '%s' "$2"
-    elif [[ $2 == - ]] || ((${one%%/*} > ${other%%/*} || (${one%%/*} == ${other%%/*} && ${#1} >= ${#2}))); then
+    elif [[ $2 == - ]] || ((${own%%/*} > ${other%%/*} || (${own%%/*} == ${other%%/*} && ${#1} >= ${#2}))); then
         printf '%s' "$1"
     else
         printf '%s' "$2"
@@ -69,7 +69,7 @@ read_lineage() { # PHASE DATA UUID SEQNO  (after read_view)
 extend_lineage() { # UUID SEQNO
     local result before quiet
     read_view
-    read_quiet "$1" "$2"
+    read_view_run "$1" "$2"
     rm -f "$keep_dir/ahead"
     [[ $quiet != - ]] || rm -f "$keep_dir/quiet" # later seqnos will be reused; the sync below covers this
     read_lineage parked position "$1" "$2"
@@ -80,16 +80,16 @@ extend_lineage() { # UUID SEQNO
 # Updates the lineage from Primary peers, which may have been bootstrapped again since this member copied theirs.
 # SEQNO is a Primary view in which all members had this member's lineage. If a peer forked before SEQNO, this member
 # has diverged: then nothing is updated, and the status is 2.
-learn_lineage() { # UUID [SEQNO]  (answers on stdin)
-    local result line own lineage parting
+update_lineage() { # UUID [SEQNO]  (answers on stdin)
+    local result line own lineage fork_seqno
     read_note "$keep_dir/lineage" -
     own=$result lineage=$result
     while IFS= read -r line; do
         [[ $line == *' phase=primary '* && $line == *" uuid=$1 "* ]] || continue
         read_field "$line" lineage
-        ! lineage_parting "$own" "$result" || ((parting >= ${2:--1})) || return 2
-        lineage=$(lineage_longer "$lineage" "$result")
+        ! find_lineage_fork "$own" "$result" || ((fork_seqno >= ${2:--1})) || return 2
+        lineage=$(longer_lineage "$lineage" "$result")
     done
     [[ $lineage != "$own" ]] || return 0
-    lineage_parting "$lineage" "$own" || note_durably "$keep_dir/lineage" "$lineage"
+    find_lineage_fork "$lineage" "$own" || note_durably "$keep_dir/lineage" "$lineage"
 }

@@ -35,7 +35,7 @@ _rule_park_with_damaged_data() {
     local force="\`galera-swarm force-bootstrap --force $self\`"
     local until="a member becomes Primary, or you choose this data with $force"
     if [[ ${field[$self.uuid]} != - ]] && _is_forced; then
-        _verdict bootstrap forced-bootstrap "the operator forces a bootstrap from $(_at "$self")" "" \
+        _verdict bootstrap forced-bootstrap "the operator forces a bootstrap from $(_position_of "$self")" "" \
             winner "$self" voters "$(_peers)"
     elif [[ ${field[$self.data]} == lost ]]; then
         _verdict park position-lost "this member has data without a position, and no member is Primary" \
@@ -60,7 +60,7 @@ _rule_initial_bootstrap() {
             _verdict park two-permits "both this member and $member have a bootstrap permit" \
                 "one permit is removed"
             return 0
-        elif ! _is_blank "$member" && ! _is_given_up "$member"; then
+        elif ! _is_blank "$member" && ! _is_discarded "$member"; then
             with_data+="${with_data:+, }$member"
         fi
     done
@@ -104,7 +104,7 @@ _rule_park_for_different_clusters() {
     for member in "${answered[@]}"; do
         uuid=${field[$member.uuid]}
         if [[ ${field[$member.data]} == position ]]; then
-            if _is_given_up "$member"; then
+            if _is_discarded "$member"; then
                 continue
             fi
             holders_of[$uuid]+="${holders_of[$uuid]:+, }$member at ${field[$member.seqno]}"

@@ -29,11 +29,11 @@ recovered_position() {
 }
 
 # Does the volume hold anything besides our state files and what a server without data leaves behind?
-has_strange_files() {
-    local one
-    for one in "$data_dir"/* "$data_dir"/.[!.]*; do
-        [[ -e $one ]] || continue
-        case ${one##*/} in
+has_foreign_files() {
+    local entry
+    for entry in "$data_dir"/* "$data_dir"/.[!.]*; do
+        [[ -e $entry ]] || continue
+        case ${entry##*/} in
         .galera-swarm | lost+found | galera.cache | gvwstate.dat | grastate.dat | sst_in_progress | .sst) ;;
         aria_log* | ib_logfile* | ib_buffer_pool | ibtmp* | *.err | *.log | *.pid | *.pem | *.sock | sst-xb-tmpdir | auto.cnf) ;;
         *) return 0 ;;
@@ -42,11 +42,11 @@ has_strange_files() {
     return 1
 }
 
-made_by() { noted "$data_dir/galera-swarm-birth"; } # the permit that created this data; an SST removes it
+creating_permit() { noted "$data_dir/galera-swarm-birth"; } # the permit that created this data; an SST removes it
 
 find_state() {
     local mark marked_uuid marked_seqno marked_flaw
-    data=unknown uuid=- seqno=- safe=- flaw=no why=""
+    data=unknown uuid=- seqno=- safe=- flaw=no unknown_reason=""
     read_grastate
     safe=$saved_safe
     read -r mark marked_uuid marked_seqno marked_flaw <<<"$(noted "$mark_file")"
@@ -59,11 +59,11 @@ find_state() {
     fi
     if [[ $mark == discarded || -d $data_dir/$transfer_dir ]]; then # an SST creates it before it deletes anything
         data=null
-    elif [[ -n $(other_server) ]]; then
-        why="the data belongs to $(other_server), which this image does not run: revert database.flavor"
+    elif [[ -n $(foreign_flavor) ]]; then
+        unknown_reason="the data belongs to $(foreign_flavor), which this image does not run: revert database.flavor"
     elif [[ ! -e $data_dir/ibdata1 && ! -d $data_dir/mysql ]]; then
         data=none
-        ! has_strange_files || data=foreign
+        ! has_foreign_files || data=foreign
         [[ $saved_uuid != "$null_uuid" ]] || data=null # what an empty joiner leaves
     elif [[ $mark == bootstrap && $marked_seqno == 0 && ! -e $keep_dir/view ]]; then # restored: InnoDB has the backup's position
         data=position uuid=$marked_uuid seqno=0
@@ -74,7 +74,7 @@ find_state() {
     elif write_grastate "$saved_uuid" -1 0; then # a read lock also saves the seqno, which InnoDB may not have flushed
         recover_state
     else
-        why="grastate.dat cannot be written"
+        unknown_reason="grastate.dat cannot be written"
     fi
     [[ $mark != inconsistent || -d $data_dir/$transfer_dir ]] || data=null flaw=inconsistent
 }
@@ -92,8 +92,8 @@ recovery_delay() { # FAILED_TRIES
 is_beyond_recovery() { # FAILED_TRIES
     [[ $(noted "$keep_dir/operator/discard") != unusable ]] || return 0
     read_grastate
-    (($1 >= 3)) && [[ $saved_uuid == "$null_uuid" && -z $(room_left)$(other_server) ]] || return 1
-    has_room && ! was_replaced_before && [[ $(ask_all) == *' phase=primary '* ]]
+    (($1 >= 3)) && [[ $saved_uuid == "$null_uuid" && -z $(room_left)$(foreign_flavor) ]] || return 1
+    has_room_for_copy && ! was_replaced_before && [[ $(query_all_peers) == *' phase=primary '* ]]
 }
 
 # If recovery fails again after that SST, the cause lies outside the data, and further copies would fill the disk.
@@ -123,16 +123,16 @@ recover_state() {
     [[ $saved_uuid != "$null_uuid" || -n $mark ]] || before=$(table_definitions)
     position=$(run_recovery | recovered_position)
     if [[ ! $position =~ ^($uuid_pattern):(-?[0-9]+)$ ]]; then
-        why="the server's --wsrep-recover did not report a position"
+        unknown_reason="the server's --wsrep-recover did not report a position"
         return
     fi
     found=${BASH_REMATCH[1]} seqno=${BASH_REMATCH[2]}
     if [[ $found == "$null_uuid" ]] || ((seqno < 0)); then
         seqno=-
-        unrecovered_state
+        classify_unrecovered_data
     elif has_saved_uuid && [[ $saved_uuid != "$found" ]]; then
         seqno=-
-        why="grastate.dat has the cluster UUID $saved_uuid, but the data has $found"
+        unknown_reason="grastate.dat has the cluster UUID $saved_uuid, but the data has $found"
     else
         data=position uuid=$found
         # flaw=ddl means that the data may not match the position. It has four causes:
@@ -168,7 +168,7 @@ copied_table_flaw() { # [FILE...] that the table must also be newer than
         grep -vE ' (mysql|sys)/' | sort -n | sed -nE '$s|^\S+ ([[:alnum:]_@/]+)\.frm$|\1|p')
     table=${table//@0060/@0060@0060} # quoted in MariaDB's encoding of file names: @0060 is a backtick, @002e a dot
     rm -f "$out"
-    [[ -z $table ]] || setup_server "$data_dir" --bootstrap "${founding_options[@]}" --disable-log-error --secure-file-priv= >&2 <<-SQL
+    [[ -z $table ]] || run_setup_server "$data_dir" --bootstrap "${install_options[@]}" --disable-log-error --secure-file-priv= >&2 <<-SQL
 		SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED;
 		SET NAMES utf8, sql_mode = '', sql_big_selects = ON, max_statement_time = 0;
 		SET @name = CONVERT(CONVERT(BINARY '@0060${table/\//@0060@002e@0060}@0060' USING filename) USING utf8);
@@ -190,16 +190,16 @@ table_definitions() { find "$data_dir" -maxdepth 2 '(' -name '*.frm' -o -name '*
 # An ALTER TABLE is known to be rolled back if crash recovery deleted its new definition and replaced no other.
 # Altering a partitioned table is not atomic.
 was_alter_undone() { # TABLE_DEFINITIONS before the recovery
-    local draft='/#sql-alter-[^ ]*\.frm '
-    [[ $(grep -c "$draft" <<<"$1") == 1 && $(grep -v "$draft" <<<"$1") == "$(table_definitions)" ]]
+    local temp_definition='/#sql-alter-[^ ]*\.frm '
+    [[ $(grep -c "$temp_definition" <<<"$1") == 1 && $(grep -v "$temp_definition" <<<"$1") == "$(table_definitions)" ]]
 }
 
 # Classifies data for which InnoDB has no position. Every bootstrap erases it until the first view is stored.
-unrecovered_state() {
+classify_unrecovered_data() {
     read_view
     if [[ $mark == bootstrap ]]; then
         data=position uuid=$marked_uuid seqno=$marked_seqno flaw=ddl
-    elif [[ -n $(made_by) && ! -e $keep_dir/born ]]; then # the initial bootstrap: nothing has been committed yet
+    elif [[ -n $(creating_permit) && ! -e $keep_dir/born ]]; then # the initial bootstrap: nothing has been committed yet
         data=none
         ! has_saved_uuid || { data=position uuid=$saved_uuid seqno=0; }
     elif [[ $saved_uuid != - && $view_uuid != - ]]; then
@@ -220,7 +220,7 @@ prepare_bootstrap() {
     local first=$seqno
     [[ $data == position ]] && ! must_share_copied_table || flaw=ddl
     [[ $flaw == ddl ]] || flaw=no
-    note_last_gtid || return 1
+    record_last_gtid || return 1
     note_durably "$mark_file" "bootstrap $uuid $seqno $flaw" || return 1
     if [[ $flaw != no ]]; then
         say "A schema change or write may be incomplete here, so the other members will receive an SST"
@@ -234,7 +234,7 @@ prepare_bootstrap() {
 }
 
 # A bootstrap continues from the binary log's last GTID. InnoDB's tells the backup agent if unlogged writes followed.
-note_last_gtid() {
+record_last_gtid() {
     local log=$run_dir/recovery.log file=$data_dir/galera-swarm-bootstraps
     [[ -d $keep_dir/backup && $data == position && $seqno != 0 ]] || return 0
     grep -qs "Recovered position: $uuid:$seqno" "$log" || : "$(run_recovery)"

@@ -6,15 +6,15 @@
 readonly _uuid='[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'
 readonly _name='[A-Za-z0-9][A-Za-z0-9._-]*'
 
-_decide_read() {
-    local word rest line
+_parse_table() {
+    local keyword rest line
     while IFS= read -r line; do
-        word=${line%% *} rest=${line#"${line%% *}"} rest=${rest# }
-        case $word in
+        keyword=${line%% *} rest=${line#"${line%% *}"} rest=${rest# }
+        case $keyword in
         self) self=$rest ;;
         absent) absent=$rest ;;
         waited) waited=$rest ;;
-        answer) _decide_answer "$rest" ;;
+        answer) _parse_answer "$rest" ;;
         '') ;;
         *) return 1 ;;
         esac
@@ -24,60 +24,60 @@ _decide_read() {
     done
 }
 
-_decide_answer() {
-    local -A a=()
+_parse_answer() {
+    local -A fields=()
     local pair key
     for pair in $1; do
         key=${pair%%=*}
-        [[ $pair == [a-z]*=* && -z ${a[$key]-} ]] || return 0 # malformed: ignore the whole answer
-        a[$key]=${pair#*=}
+        [[ $pair == [a-z]*=* && -z ${fields[$key]-} ]] || return 0 # malformed: ignore the whole answer
+        fields[$key]=${pair#*=}
     done
-    _decide_valid || return 0
-    member=${a[member]}
-    [[ ${a[data]} != lost || ${a[discard]-} != unusable || ${a[consent]:--} != - ]] || a[data]=null
-    if [[ -n ${known[$member]-} && ${epoch_of[$member]} != "${a[epoch]}" ]]; then
+    _is_valid_answer || return 0
+    member=${fields[member]}
+    [[ ${fields[data]} != lost || ${fields[discard]-} != unusable || ${fields[consent]:--} != - ]] || fields[data]=null
+    if [[ -n ${known[$member]-} && ${epoch_of[$member]} != "${fields[epoch]}" ]]; then
         conflict[$member]=yes
         return 0
     fi
-    known[$member]=yes epoch_of[$member]=${a[epoch]}
+    known[$member]=yes epoch_of[$member]=${fields[epoch]}
     for key in address phase data uuid seqno safe flaw permit discard consent view_uuid view_seqno view quiet ahead line lineage; do
-        field[$member.$key]=${a[$key]:--}
+        field[$member.$key]=${fields[$key]:--}
     done
 }
 
 # Bash compiles a regular expression at each match, and a large repetition bound costs more than everything else here.
 # So the lengths of fields that every answer has are compared separately.
-_decide_valid() { # of the array a
+_is_valid_answer() { # of the array a
     local number='(0|[1-9][0-9]{0,17})' name
-    [[ ${a[member]-} =~ ^$_name$ && ${#a[member]} -le 63 ]] || return 1
-    [[ ${a[epoch]-} =~ ^[0-9a-f]+$ && ${#a[epoch]} -ge 8 && ${#a[epoch]} -le 64 ]] || return 1
-    [[ ${a[address]:--} =~ ^(-|[0-9.]{7,15})$ ]] || return 1
-    case ${a[phase]-} in
+    [[ ${fields[member]-} =~ ^$_name$ && ${#fields[member]} -le 63 ]] || return 1
+    [[ ${fields[epoch]-} =~ ^[0-9a-f]+$ && ${#fields[epoch]} -ge 8 && ${#fields[epoch]} -le 64 ]] || return 1
+    [[ ${fields[address]:--} =~ ^(-|[0-9.]{7,15})$ ]] || return 1
+    case ${fields[phase]-} in
     recovering | failed | parked | birth | joining | bootstrapping | primary | nonprimary | stopping) ;;
     *) return 1 ;;
     esac
-    case ${a[data]-} in
-    position) [[ ${a[uuid]-} =~ ^$_uuid$ && ${a[seqno]-} =~ ^$number$ ]] || return 1 ;;
+    case ${fields[data]-} in
+    position) [[ ${fields[uuid]-} =~ ^$_uuid$ && ${fields[seqno]-} =~ ^$number$ ]] || return 1 ;;
     none | null | lost | foreign | unknown) ;;
     *) return 1 ;;
     esac
-    [[ ${a[flaw]-} != inconsistent || ${a[seqno]-} =~ ^(-|$number)$ ]] || return 1
-    [[ ${a[phase]} != primary || ${a[uuid]-} =~ ^$_uuid$ ]] || return 1
-    if [[ ${a[view]:--} != - ]]; then
-        [[ ${a[view]} =~ ^$_name(,$_name)*$ && ${a[view_uuid]-} =~ ^$_uuid$ ]] || return 1
-        for name in ${a[view]//,/ }; do
+    [[ ${fields[flaw]-} != inconsistent || ${fields[seqno]-} =~ ^(-|$number)$ ]] || return 1
+    [[ ${fields[phase]} != primary || ${fields[uuid]-} =~ ^$_uuid$ ]] || return 1
+    if [[ ${fields[view]:--} != - ]]; then
+        [[ ${fields[view]} =~ ^$_name(,$_name)*$ && ${fields[view_uuid]-} =~ ^$_uuid$ ]] || return 1
+        for name in ${fields[view]//,/ }; do
             ((${#name} <= 63)) || return 1
         done
-        [[ ${a[view_seqno]-} =~ ^(-1|$number)$ ]] || return 1
+        [[ ${fields[view_seqno]-} =~ ^(-1|$number)$ ]] || return 1
     fi
-    [[ ${a[line]:--} =~ ^(-|[1-9][0-9]{2,3})$ ]] || return 1
-    [[ ${a[quiet]:--} =~ ^(-|$number)$ && ${a[ahead]:--} =~ ^(-|$_name(,$_name)*)$ ]] || return 1
-    [[ ${a[lineage]:--} == - || ${a[lineage]} =~ ^$number/[0-9a-f]+(,$number/[0-9a-f]+)*$ ]]
+    [[ ${fields[line]:--} =~ ^(-|[1-9][0-9]{2,3})$ ]] || return 1
+    [[ ${fields[quiet]:--} =~ ^(-|$number)$ && ${fields[ahead]:--} =~ ^(-|$_name(,$_name)*)$ ]] || return 1
+    [[ ${fields[lineage]:--} == - || ${fields[lineage]} =~ ^$number/[0-9a-f]+(,$number/[0-9a-f]+)*$ ]]
 }
 
 _in_list() { [[ ,$2, == *,"$1",* ]]; } # NAME LIST
 
-_at() { printf '%s:%s' "${field[$1.uuid]}" "${field[$1.seqno]}"; }
+_position_of() { printf '%s:%s' "${field[$1.uuid]}" "${field[$1.seqno]}"; }
 
 # Sorts the named array in byte order. Insertion sort, since tables are small.
 _sort() { # ARRAY
@@ -96,25 +96,25 @@ _sort() { # ARRAY
 # Has MEMBER's data diverged from LINEAGE? Sets parting to the seqno of the fork. There are two cases: LINEAGE was
 # bootstrapped from a point before the end of MEMBER's data; or MEMBER's branch was bootstrapped from a point that
 # both it and LINEAGE have passed. SEQNO is the position of LINEAGE's data, or "" if it runs and still advances.
-_parted() { # MEMBER LINEAGE SEQNO
+_has_diverged() { # MEMBER LINEAGE SEQNO
     local own_lineage=${field[$1.lineage]} own_seqno=${field[$1.seqno]} other_lineage=$2 other_seqno=$3
     local earliest=""
-    if lineage_parting "$own_lineage" "$other_lineage" && ((own_seqno > parting)); then
-        earliest=$parting
+    if find_lineage_fork "$own_lineage" "$other_lineage" && ((own_seqno > fork_seqno)); then
+        earliest=$fork_seqno
     fi
-    if lineage_parting "$other_lineage" "$own_lineage" && ((own_seqno > parting)) &&
-        [[ -z $other_seqno || $other_seqno -gt $parting ]]; then
-        if [[ -z $earliest ]] || ((parting < earliest)); then
-            earliest=$parting
+    if find_lineage_fork "$other_lineage" "$own_lineage" && ((own_seqno > fork_seqno)) &&
+        [[ -z $other_seqno || $other_seqno -gt $fork_seqno ]]; then
+        if [[ -z $earliest ]] || ((fork_seqno < earliest)); then
+            earliest=$fork_seqno
         fi
     fi
-    parting=$earliest
-    [[ -n $parting ]]
+    fork_seqno=$earliest
+    [[ -n $fork_seqno ]]
 }
 
 # Are two Primary members of one cluster UUID in disjoint views? That means two components, not a view change in
 # progress: views are recorded before they take effect, so the views of one component's members always overlap.
-_apart() { # MEMBER OTHER
+_in_disjoint_views() { # MEMBER OTHER
     local name
     [[ ${field[$1.uuid]} == "${field[$2.uuid]}" ]] && _shows_own_view "$1" && _shows_own_view "$2" || return 1
     for name in ${field[$1.view]//,/ }; do
@@ -125,9 +125,9 @@ _apart() { # MEMBER OTHER
 _shows_own_view() { _in_list "$1" "${field[$1.view]}" && [[ ${field[$1.view_uuid]} == "${field[$1.uuid]}" ]]; }
 
 # Was OTHER's component bootstrapped or promoted without MEMBER's, and not the reverse? Sets parting.
-_left_behind() { # MEMBER OTHER
-    ! lineage_parting "${field[$2.lineage]}" "${field[$1.lineage]}" &&
-        lineage_parting "${field[$1.lineage]}" "${field[$2.lineage]}"
+_was_left_behind() { # MEMBER OTHER
+    ! find_lineage_fork "${field[$2.lineage]}" "${field[$1.lineage]}" &&
+        find_lineage_fork "${field[$1.lineage]}" "${field[$2.lineage]}"
 }
 
 _verdict() { # verdict code reason until [key value]...

@@ -7,8 +7,8 @@
 # releases it, answers with another epoch or is no longer a candidate, when a member is Primary, or when the operator
 # declares the candidate absent.
 
-read_promise() { read_note "$keep_dir/vote" -; }
-promised() { noted "$keep_dir/vote" -; }
+read_vote() { read_note "$keep_dir/vote" -; }
+current_vote() { noted "$keep_dir/vote" -; }
 
 _with_vote_locked() {
     local lock status
@@ -21,19 +21,19 @@ _with_vote_locked() {
 
 # Prints granted, or the reason for refusing. A voter grants only in the epoch whose position the candidate saw.
 grant_vote() { # MEMBER EPOCH ATTEMPT EPOCH_OF_THE_VOTER
-    _with_vote_locked _grant "$@"
+    _with_vote_locked _grant_vote "$@"
 }
 
-_grant() {
-    local result now
+_grant_vote() {
+    local result current_phase
     read_phase
-    now=$result
+    current_phase=$result
     read_note "$run_dir/epoch"
-    if [[ $4 != "$result" || ! $now =~ ^(parked|failed)$ ]]; then
+    if [[ $4 != "$result" || ! $current_phase =~ ^(parked|failed)$ ]]; then
         printf 'not-now'
         return
     fi
-    read_promise
+    read_vote
     if [[ $result != - && ${result%%/*} != "$1" ]]; then
         printf 'promised'
         return
@@ -42,26 +42,26 @@ _grant() {
 }
 
 # Enters the phase joining, in which no vote is granted; fails if a vote was granted after PROMISE was read.
-vote_to_join() { # PROMISE
-    _with_vote_locked _vote_to_join "$1"
+begin_joining() { # PROMISE
+    _with_vote_locked _begin_joining "$1"
 }
 
-_vote_to_join() {
-    local now
-    now=$(promised)
-    [[ $now == - || $now == "$1" ]] && set_phase joining
+_begin_joining() {
+    local latest_vote
+    latest_vote=$(current_vote)
+    [[ $latest_vote == - || $latest_vote == "$1" ]] && set_phase joining
 }
 
-release_vote() { _with_vote_locked _release "$1"; } # MEMBER/EPOCH/ATTEMPT; releases only this exact vote
+release_vote() { _with_vote_locked _release_vote "$1"; } # MEMBER/EPOCH/ATTEMPT; releases only this exact vote
 
-_release() {
+_release_vote() {
     local result
-    read_promise
+    read_vote
     [[ $result != "$1" ]] || rm -f "$keep_dir/vote"
 }
 
 # Releases PROMISE if the answers show that it is obsolete. It must have been read before they were requested.
-review_promise() { # PROMISE  (answers on stdin)
+release_obsolete_vote() { # PROMISE  (answers on stdin)
     local result member=${1%%/*} epoch line
     [[ $1 != - && -n $1 ]] || return 0
     epoch=${1#*/} epoch=${epoch%%/*}
@@ -79,7 +79,7 @@ review_promise() { # PROMISE  (answers on stdin)
 
 # Requests every voter's vote for the attempt vote_attempt. On success this member holds all of them and its own;
 # otherwise it releases them, and vote_refused has the reason.
-win_votes() { # VOTERS(comma list)  (answers on stdin)
+collect_votes() { # VOTERS(comma list)  (answers on stdin)
     local result line member epoch answers granted
     answers=$(cat)
     read_note "$run_dir/epoch"
@@ -87,7 +87,7 @@ win_votes() { # VOTERS(comma list)  (answers on stdin)
     vote_refused=""
     granted=$(grant_vote "$GALERA_MEMBER" "$epoch" "$vote_attempt" "$epoch")
     if [[ $granted != granted ]]; then
-        vote_refused="its own vote is promised to $(promised)"
+        vote_refused="its own vote is promised to $(current_vote)"
         [[ $granted != unwritable ]] || vote_refused="it cannot write its own vote to its volume$(room_left)"
         return 1
     fi
@@ -95,37 +95,37 @@ win_votes() { # VOTERS(comma list)  (answers on stdin)
         read_field "$line" member
         member=$result
         [[ -n $member && ,$1, == *,"$member",* ]] || continue
-        granted=$(_ask_vote "$line" "$vote_attempt")
+        granted=$(_request_vote "$line" "$vote_attempt")
         [[ $granted != granted ]] || continue
-        vote_refused="$member refused its vote: $(_refusal "$granted")"
-        give_votes_back <<<"$answers"
+        vote_refused="$member refused its vote: $(_refusal_text "$granted")"
+        release_all_votes <<<"$answers"
         return 1
     done <<<"$answers"
 }
 
-give_votes_back() { # (answers on stdin)
+release_all_votes() { # (answers on stdin)
     local result line
     while IFS= read -r line; do
         read_field "$line" address
-        [[ -z $line ]] || ask_peer "$result" release - "$vote_attempt" >/dev/null
+        [[ -z $line ]] || query_peer "$result" release - "$vote_attempt" >/dev/null
     done
     read_note "$run_dir/epoch"
     release_vote "$GALERA_MEMBER/$result/$vote_attempt"
 }
 
-promises_to() { # PROMISE  (answers on stdin) -> the members that show this exact vote, sorted
+voters_for() { # PROMISE  (answers on stdin) -> the members that show this exact vote, sorted
     local line
     while IFS= read -r line; do
         [[ $(answer_field "$line" vote) != "$1" ]] || printf '%s\n' "$(answer_field "$line" member)"
     done | LC_ALL=C sort | paste -sd, -
 }
 
-_ask_vote() { # ANSWER_LINE ATTEMPT -> granted, or why not
+_request_vote() { # ANSWER_LINE ATTEMPT -> granted, or why not
     local result epoch reply
     read_field "$1" epoch
     epoch=$result
     read_field "$1" address
-    reply=$(ask_patiently ask_peer "$result" vote "$epoch" "$2")
+    reply=$(with_longer_timeout query_peer "$result" vote "$epoch" "$2")
     if [[ -n $reply && $reply != *" epoch=$epoch "* ]]; then
         printf 'not-now'
     else
@@ -133,7 +133,7 @@ _ask_vote() { # ANSWER_LINE ATTEMPT -> granted, or why not
     fi
 }
 
-_refusal() { # VOTED
+_refusal_text() { # VOTED
     case $1 in
     promised) printf 'it is promised to another member' ;;
     not-now) printf 'it is no longer parked' ;;

@@ -11,7 +11,7 @@ _rule_park_for_diverged_members() { # VIEW REQUIRED
     for member in "${answered[@]}"; do
         if _is_required_copy "$member" "$required" && _find_diverged_peer other "$member" "$required"; then
             _verdict park diverged \
-                "$member at $(_at "$member") and $other at $(_at "$other") have diverged" \
+                "$member at $(_position_of "$member") and $other at $(_position_of "$other") have diverged" \
                 "$until (discard ${field[$self.uuid]})" view "$view"
             return 0
         fi
@@ -26,10 +26,10 @@ _is_required_copy() { # MEMBER REQUIRED: is it in that list, with data that coun
 # Sets the variable named PEER to a required member from whose history MEMBER has diverged, or returns 1.
 _find_diverged_peer() { # PEER MEMBER REQUIRED
     # shellcheck disable=SC2034 # _parted sets parting
-    local member=$2 required=$3 peer parting
+    local member=$2 required=$3 peer fork_seqno
     for peer in "${answered[@]}"; do
         if [[ $peer != "$member" ]] && _is_required_copy "$peer" "$required" &&
-            _parted "$member" "${field[$peer.lineage]}" "${field[$peer.seqno]}"; then
+            _has_diverged "$member" "${field[$peer.lineage]}" "${field[$peer.seqno]}"; then
             printf -v "$1" '%s' "$peer"
             return 0
         fi
@@ -54,7 +54,7 @@ _rule_elect_highest_position() { # VIEW REQUIRED
         return 0
     elif [[ $winner == "$self" ]]; then
         _verdict bootstrap bootstrapping \
-            "all required members have answered, and this member has the highest position, $(_at "$self")" \
+            "all required members have answered, and this member has the highest position, $(_position_of "$self")" \
             "" winner "$self" voters "$(_peers)" view "$view"
     elif _has_cluster_data "$self" && ! _is_candidate "$self" "$required"; then
         local until="a member becomes Primary, and you delete them with \`galera-swarm discard\`"
@@ -62,7 +62,7 @@ _rule_elect_highest_position() { # VIEW REQUIRED
             "$until (discard ${field[$self.uuid]})" winner "$winner" view "$view"
     else
         _verdict wait peer-bootstraps \
-            "$winner will bootstrap: it has the highest position, $(_at "$winner")" \
+            "$winner will bootstrap: it has the highest position, $(_position_of "$winner")" \
             "$winner is Primary" winner "$winner" view "$view"
     fi
 }

@@ -15,13 +15,13 @@
 : "${etcd_authority:=/opt/galera-swarm/etcd-authority.pem}"
 readonly lease_seconds=10
 root_key=/galera/$GALERA_CLUSTER_NAME
-readonly _silent="etcd does not answer, and without it a member cannot bootstrap"
+readonly _etcd_down_reason="etcd does not answer, and without it a member cannot bootstrap"
 
 start_discovery() {
     [[ ${GALERA_ETCD-} =~ ^[A-Za-z0-9.-]+:[0-9]+(,[A-Za-z0-9.-]+:[0-9]+)*$ ]] || { say "GALERA_ETCD names no etcd" && exit 1; }
     announced_address=$(own_address)
-    register
-    keep_registered &
+    register_member
+    registration_loop &
 }
 
 end_discovery() { # after the server has exited, so that peers need not wait for the lease to expire
@@ -31,49 +31,49 @@ end_discovery() { # after the server has exited, so that peers need not wait for
     [[ -z $lease || -e $run_dir/etcd_silent ]] || etcd_revoke "$lease"
 }
 
-keep_registered() {
+registration_loop() {
     local result
     while [[ ! -e $run_dir/unregistered ]]; do
         read_phase
         if [[ $result == primary ]]; then pause 3; else pause 1; fi
-        register
+        register_member
     done
 }
 
 # Renews the lease, updates this member's entry, and caches all entries for peer_addresses.
-register() {
+register_member() {
     local result lease entries entry
-    if ! { lease=$(_living_lease) && entries=$(etcd_values "$root_key/nodes/"); }; then
-        _unregistered
+    if ! { lease=$(_valid_lease) && entries=$(etcd_values "$root_key/nodes/"); }; then
+        _report_etcd_down
         return
     fi
     read_phase
     entry=$(own_entry "$result")
     read_note "$run_dir/announced"
     if [[ $lease != "$result" || $'\n'$entries$'\n' != *$'\n'"$(b64 "$entry")"$'\n'* ]]; then
-        [[ -n $(etcd_write "" "$(put "$root_key/nodes/$GALERA_MEMBER" "$entry" "$lease")") ]] || { _unregistered && return; }
+        [[ -n $(etcd_txn "" "$(txn_put "$root_key/nodes/$GALERA_MEMBER" "$entry" "$lease")") ]] || { _report_etcd_down && return; }
         note "$run_dir/announced" "$lease"
     fi
-    note_lines "$run_dir/registered" "$entries"
+    write_lines "$run_dir/registered" "$entries"
     [[ ! -e $run_dir/etcd_silent ]] || rm -f "$run_dir/etcd_silent"
-    remember_initial_bootstrap
+    record_cluster_uuid
     release_claim
 }
 
-_unregistered() {
-    if [[ ! -e $run_dir/etcd_silent ]] || ((SECONDS - ${silence_reported:-0} >= 30)); then
+_report_etcd_down() {
+    if [[ ! -e $run_dir/etcd_silent ]] || ((SECONDS - ${outage_reported_at:-0} >= 30)); then
         say "etcd does not answer (${GALERA_ETCD//,/, }): until it does, this member can join but not bootstrap"
-        silence_reported=$SECONDS
+        outage_reported_at=$SECONDS
     fi
     : >"$run_dir/etcd_silent"
 }
 
-_living_lease() {
+_valid_lease() {
     local result lease
     read_note "$run_dir/lease"
     lease=$result
     if [[ -n $lease ]]; then
-        etcd_keep "$lease"
+        etcd_renew "$lease"
         case $? in
         0) printf '%s' "$lease" && return ;;
         2) return 1 ;;
@@ -83,11 +83,11 @@ _living_lease() {
 }
 
 own_entry() { # PHASE
-    local result state=$1 uuid seqno of_epoch bytes=0
+    local result state=$1 uuid seqno state_epoch bytes=0
     read_note "$run_dir/state" "- - - - -"
-    read -r of_epoch _ uuid seqno _ <<<"$result"
+    read -r state_epoch _ uuid seqno _ <<<"$result"
     read_note "$run_dir/epoch"
-    [[ $of_epoch == "$result" ]] || uuid=- seqno=-
+    [[ $state_epoch == "$result" ]] || uuid=- seqno=-
     case $1 in
     primary | nonprimary)
         read_note "$run_dir/status"
@@ -104,28 +104,28 @@ own_entry() { # PHASE
 
 running_state() { # PHASE -> wsrep_local_state_comment and wsrep_last_committed, if the server answers
     local client name value
-    local -A is=()
+    local -A server_vars=()
     client=$(program mariadb mysql) || return 1
     while IFS=$'\t' read -r name value; do
-        [[ -z $name ]] || is[$name]=$value
+        [[ -z $name ]] || server_vars[$name]=$value
     done < <(timeout 2 "$client" --defaults-file="$run_dir/monitor.cnf" --connect-timeout=2 -NBe "SHOW GLOBAL STATUS
         WHERE Variable_name IN ('wsrep_local_state_comment', 'wsrep_last_committed')" 2>/dev/null)
-    value=${is[wsrep_local_state_comment]:-$1}
-    printf '%s %s' "${value//[^A-Za-z\/]/}" "${is[wsrep_last_committed]:--}"
+    value=${server_vars[wsrep_local_state_comment]:-$1}
+    printf '%s %s' "${value//[^A-Za-z\/]/}" "${server_vars[wsrep_last_committed]:--}"
 }
 
-note_lines() { # FILE LINES
-    local draft
-    draft=$(mktemp "$1.XXXXXXXX") && printf '%s\n' "$2" >"$draft" && mv -f "$draft" "$1"
+write_lines() { # FILE LINES
+    local temp_file
+    temp_file=$(mktemp "$1.XXXXXXXX") && printf '%s\n' "$2" >"$temp_file" && mv -f "$temp_file" "$1"
 }
 
 # ---- finding peers -----------------------------------------------------------------------------------------------
 
 # Uses both sources: etcd lists members that are not healthy yet, and DNS works when etcd is down.
-everybody() { registered_peers; resolved_lines; }
+all_member_addresses() { registered_peers; resolved_lines; }
 
 peer_addresses() {
-    { registered_peers && resolved_peers; } | sort -u | without_own
+    { registered_peers && resolved_peers; } | sort -u | without_own_addresses
 }
 
 registered_peers() { # the members' addresses, as last read from etcd
@@ -141,56 +141,56 @@ registered_peers() { # the members' addresses, as last read from etcd
 
 # Refuses a Primary component with a UUID other than the recorded one. If etcd is down, our own data decides.
 claim_join() { # UUID
-    local pinned
-    pinned=$(etcd_value "$root_key/uuid") || return 0
-    [[ -z $pinned || $pinned == "$1" ]] || _refuse "the Primary component has the UUID $1, but this cluster was created with $pinned" \
+    local recorded_uuid
+    recorded_uuid=$(etcd_value "$root_key/uuid") || return 0
+    [[ -z $recorded_uuid || $recorded_uuid == "$1" ]] || _refuse "the Primary component has the UUID $1, but this cluster was created with $recorded_uuid" \
         "you stop the wrong cluster, or correct $root_key/uuid in etcd"
 }
 
 # Allowed only with the first permit used, and only until the cluster has a UUID, so an interrupted attempt can
 # resume.
 claim_initial_bootstrap() { # PERMIT
-    local begun pinned
-    if ! { begun=$(etcd_value "$root_key/initialized") && pinned=$(etcd_value "$root_key/uuid"); }; then
-        _refuse "$_silent" "etcd answers"
-    elif [[ -n $pinned && ($data != position || $uuid != "$pinned") ]]; then
-        _refuse "this cluster already exists with the UUID $pinned, and is not created again" \
+    local first_permit recorded_uuid
+    if ! { first_permit=$(etcd_value "$root_key/initialized") && recorded_uuid=$(etcd_value "$root_key/uuid"); }; then
+        _refuse "$_etcd_down_reason" "etcd answers"
+    elif [[ -n $recorded_uuid && ($data != position || $uuid != "$recorded_uuid") ]]; then
+        _refuse "this cluster already exists with the UUID $recorded_uuid, and is not created again" \
             "a member with that UUID answers, or you delete $root_key/ in etcd"
-    elif [[ -n $begun && $begun != "$1" ]]; then
-        _refuse "this cluster was already created, with the permit $begun" \
+    elif [[ -n $first_permit && $first_permit != "$1" ]]; then
+        _refuse "this cluster was already created, with the permit $first_permit" \
             "a member with its data answers, or you delete $root_key/ in etcd"
-    elif [[ -n $begun ]]; then
-        _claim "$(equal "$root_key/initialized" "$1")" ""
+    elif [[ -n $first_permit ]]; then
+        _claim "$(txn_equal "$root_key/initialized" "$1")" ""
     else
-        _claim "$(absent "$root_key/initialized"),$(absent "$root_key/uuid")" "$(put "$root_key/initialized" "$1")"
+        _claim "$(txn_absent "$root_key/initialized"),$(txn_absent "$root_key/uuid")" "$(txn_put "$root_key/initialized" "$1")"
     fi
 }
 
 claim_bootstrap() { # UUID
-    local pinned
-    pinned=$(etcd_value "$root_key/uuid") || { _refuse "$_silent" "etcd answers" || return; }
-    if [[ -z $pinned ]]; then
-        _claim "$(absent "$root_key/uuid")" ""
-    elif [[ $pinned != "$1" ]]; then
-        _refuse "this member's data has the UUID $1, but this cluster was created with $pinned" \
+    local recorded_uuid
+    recorded_uuid=$(etcd_value "$root_key/uuid") || { _refuse "$_etcd_down_reason" "etcd answers" || return; }
+    if [[ -z $recorded_uuid ]]; then
+        _claim "$(txn_absent "$root_key/uuid")" ""
+    elif [[ $recorded_uuid != "$1" ]]; then
+        _refuse "this member's data has the UUID $1, but this cluster was created with $recorded_uuid" \
             "a member with that UUID answers, or you correct $root_key/uuid in etcd"
     else
-        _claim "$(equal "$root_key/uuid" "$1")" ""
+        _claim "$(txn_equal "$root_key/uuid" "$1")" ""
     fi
 }
 
 # In one transaction: checks that no other member bootstraps and that the values read still hold, and takes the claim
 # under our lease.
 _claim() { # COMPARISONS WRITES
-    local lease mine wrote
-    mine="$GALERA_MEMBER $(noted "$run_dir/epoch") $(new_id)"
+    local lease claim_value outcome
+    claim_value="$GALERA_MEMBER $(noted "$run_dir/epoch") $(new_id)"
     lease=$(noted "$run_dir/lease")
-    [[ -n $lease && ! -e $run_dir/etcd_silent ]] || { _refuse "$_silent" "etcd answers" || return; }
-    note "$run_dir/claim" "$mine"
+    [[ -n $lease && ! -e $run_dir/etcd_silent ]] || { _refuse "$_etcd_down_reason" "etcd answers" || return; }
+    note "$run_dir/claim" "$claim_value"
     rm -f "$run_dir/remembered"
-    wrote=$(etcd_write "$(absent "$root_key/bootstrap"),$1" "${2:+$2,}$(put "$root_key/bootstrap" "$mine" "$lease")")
-    if [[ $wrote != yes ]]; then # the write may have succeeded although its reply was lost
-        [[ $(etcd_value "$root_key/bootstrap") != "$mine" ]] || return 0
+    outcome=$(etcd_txn "$(txn_absent "$root_key/bootstrap"),$1" "${2:+$2,}$(txn_put "$root_key/bootstrap" "$claim_value" "$lease")")
+    if [[ $outcome != yes ]]; then # the write may have succeeded although its reply was lost
+        [[ $(etcd_value "$root_key/bootstrap") != "$claim_value" ]] || return 0
         _refuse "etcd records that another member is bootstrapping" "that member is Primary, or its lease of $lease_seconds s expires"
     fi
 }
@@ -201,13 +201,13 @@ _refuse() { # REASON UNTIL
 }
 
 # The first Primary member records the cluster UUID. An etcd that lost its data gets it from a running Primary member.
-remember_initial_bootstrap() {
+record_cluster_uuid() {
     local result uuid
     [[ ! -e $run_dir/remembered ]] && read_phase && [[ $result == primary ]] || return 0
     read_note "$run_dir/status"
     uuid=${result##* }
     [[ $uuid =~ ^$uuid_pattern$ && $uuid != "$null_uuid" ]] || return 0
-    [[ -z $(etcd_write "$(absent "$root_key/uuid")" "$(put "$root_key/uuid" "$uuid")") ]] || : >"$run_dir/remembered"
+    [[ -z $(etcd_txn "$(txn_absent "$root_key/uuid")" "$(txn_put "$root_key/uuid" "$uuid")") ]] || : >"$run_dir/remembered"
 }
 
 release_claim() { # once the bootstrap has succeeded or failed
@@ -215,5 +215,5 @@ release_claim() { # once the bootstrap has succeeded or failed
     read_note "$run_dir/claim"
     claim=$result
     [[ -n $claim ]] && read_phase && [[ ! $result =~ ^(birth|bootstrapping)$ ]] || return 0
-    [[ -z $(etcd_write "$(equal "$root_key/bootstrap" "$claim")" "$(drop "$root_key/bootstrap")") ]] || rm -f "$run_dir/claim"
+    [[ -z $(etcd_txn "$(txn_equal "$root_key/bootstrap" "$claim")" "$(txn_delete "$root_key/bootstrap")") ]] || rm -f "$run_dir/claim"
 }

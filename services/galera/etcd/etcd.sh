@@ -6,8 +6,8 @@
 # brackets inside strings. A response that does not match exactly counts as none: nothing is known, so nothing is
 # allowed.
 
-: "${etcd_limit:=262144}" # bytes; a longer response is truncated, and so rejected
-readonly etcd_seconds=3
+: "${etcd_max_bytes:=262144}" # bytes; a longer response is truncated, and so rejected
+readonly etcd_timeout=3
 readonly _b64='[A-Za-z0-9+/]*={0,2}' _digits='"[0-9]{1,20}"'
 readonly _header='"header":\{("[a-z_]+":"[0-9]+",?)*\}'
 
@@ -19,7 +19,7 @@ etcd_call() { # PATH BODY
     read_note "$run_dir/etcd_endpoint"
     last=$result
     for endpoint in $last ${GALERA_ETCD//,/ }; do
-        _etcd_ask "$endpoint" "$1" "$2" || continue
+        _etcd_request "$endpoint" "$1" "$2" || continue
         [[ $endpoint == "$last" ]] || note "$run_dir/etcd_endpoint" "$endpoint"
         return 0
     done
@@ -27,13 +27,13 @@ etcd_call() { # PATH BODY
     return 1
 }
 
-_etcd_ask() { # ENDPOINT PATH BODY
+_etcd_request() { # ENDPOINT PATH BODY
     local reply head body
     # HTTP/1.0 avoids chunked responses. shut-none keeps the connection open for writing, because the server treats a
     # half-close as a cancelled request.
     reply=$(printf 'POST %s HTTP/1.0\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %s\r\n\r\n%s' \
-        "$2" "$1" "${#3}" "$3" | timeout "$etcd_seconds" socat "-t$etcd_seconds" - "$(_etcd_address "$1"),shut-none" 2>/dev/null |
-        head -c "$etcd_limit" | tr '\000' '\001')
+        "$2" "$1" "${#3}" "$3" | timeout "$etcd_timeout" socat "-t$etcd_timeout" - "$(_etcd_address "$1"),shut-none" 2>/dev/null |
+        head -c "$etcd_max_bytes" | tr '\000' '\001')
     [[ $reply =~ ^HTTP/1\.[01]\ 200\  && $reply == *$'\r\n\r\n'* ]] || return 1
     body=${reply#*$'\r\n\r\n'}
     body=${body//[$' \t\r\n']/}
@@ -82,7 +82,7 @@ etcd_value() { # KEY; prints its value, or nothing if it does not exist; fails i
 
 # A transaction: the writes happen only if every comparison holds.
 # COMPARISONS and WRITES are the output of absent, equal, put and drop, joined by commas.
-etcd_write() { # COMPARISONS WRITES -> yes | no; fails if the outcome is unknown
+etcd_txn() { # COMPARISONS WRITES -> yes | no; fails if the outcome is unknown
     local body
     body=$(etcd_call /v3/kv/txn "{\"compare\":[$1],\"success\":[$2]}") || return 1
     if [[ $body =~ ^\{$_header,\"succeeded\":true(,\"responses\":\[.*\])?\}$ ]]; then
@@ -94,11 +94,11 @@ etcd_write() { # COMPARISONS WRITES -> yes | no; fails if the outcome is unknown
     fi
 }
 
-absent() { printf '{"key":"%s","target":"VERSION","result":"EQUAL","version":"0"}' "$(b64 "$1")"; }
-equal() { printf '{"key":"%s","target":"VALUE","result":"EQUAL","value":"%s"}' "$(b64 "$1")" "$(b64 "$2")"; }
-drop() { printf '{"request_delete_range":{"key":"%s"}}' "$(b64 "$1")"; }
+txn_absent() { printf '{"key":"%s","target":"VERSION","result":"EQUAL","version":"0"}' "$(b64 "$1")"; }
+txn_equal() { printf '{"key":"%s","target":"VALUE","result":"EQUAL","value":"%s"}' "$(b64 "$1")" "$(b64 "$2")"; }
+txn_delete() { printf '{"request_delete_range":{"key":"%s"}}' "$(b64 "$1")"; }
 
-put() { # KEY VALUE [LEASE]
+txn_put() { # KEY VALUE [LEASE]
     printf '{"request_put":{"key":"%s","value":"%s"%s}}' "$(b64 "$1")" "$(b64 "$2")" "${3:+,\"lease\":\"$3\"}"
 }
 
@@ -111,7 +111,7 @@ etcd_grant() { # SECONDS -> the lease's id
     printf '%s' "${BASH_REMATCH[2]}"
 }
 
-etcd_keep() { # LEASE; 0 renewed, 1 expired, 2 unknown
+etcd_renew() { # LEASE; 0 renewed, 1 expired, 2 unknown
     local body
     body=$(etcd_call /v3/lease/keepalive "{\"ID\":\"$1\"}") || return 2
     [[ $body =~ ^\{\"result\":\{$_header,\"ID\":\"$1\"(,\"TTL\":\"([0-9]{1,10})\")?\}\}$ ]] || return 2

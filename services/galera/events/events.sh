@@ -8,80 +8,80 @@
 # configured value, until somebody sets it manually. Members coordinate through a table, the register (register.sh).
 # The runner records there which events it has started, and its successor at once starts whatever fell due since.
 
-readonly runs_events=$run_dir/runs-events leaves_events=$run_dir/leaves-events
+readonly runner_file=$run_dir/runs-events handover_file=$run_dir/leaves-events
 
 # ---- before a server starts ------------------------------------------------------------------------------------------
 
 # The server starts with the scheduler off, since its data may come from another member. Saves the configured value.
 scheduler_option() {
-    local server wished=$scheduler_unset
+    local server scheduler_setting=$scheduler_default
     if grep -rqsi event "$config_dir"; then # only then ask the server, which knows every spelling
         server=$(program mariadbd mysqld) || return 0
-        wished=$(as_mysql "$server" --defaults-file="$run_dir/my.cnf" --verbose --help 2>/dev/null |
+        scheduler_setting=$(as_mysql "$server" --defaults-file="$run_dir/my.cnf" --verbose --help 2>/dev/null |
             awk '$1 == "event-scheduler" { print $2 }')
     fi
-    rm -f "$runs_events" "$leaves_events"
-    note "$run_dir/scheduler" "${wished:-OFF}"
-    [[ $wished != ON ]] || printf -- --event-scheduler=OFF
+    rm -f "$runner_file" "$handover_file"
+    note "$run_dir/scheduler" "${scheduler_setting:-OFF}"
+    [[ $scheduler_setting != ON ]] || printf -- --event-scheduler=OFF
 }
 
 # ---- while the server runs -------------------------------------------------------------------------------------------
 
-keep_events() {
-    local result start="" known=OFF wished=OFF configured="" pace=1 asked=0 answer="" from="" into="" trouble="" free_since=""
+events_loop() {
+    local result known_epoch="" scheduler_state=OFF scheduler_setting=OFF configured="" interval=1 request_id=0 answer="" events_out="" events_in="" last_error="" vacant_since=""
     local view="" members=""
     trap '' PIPE # a closed session is reopened
     while :; do
-        pause "$pace"
+        pause "$interval"
         read_phase
         if [[ $result != primary ]]; then
-            [[ $result != nonprimary || $known != ON ]] || ! ask_server "SET GLOBAL event_scheduler = OFF;" || known=OFF
-            pace=0.25
-            [[ $result == nonprimary || -z $into ]] || end_session
+            [[ $result != nonprimary || $scheduler_state != ON ]] || ! run_events_sql "SET GLOBAL event_scheduler = OFF;" || scheduler_state=OFF
+            interval=0.25
+            [[ $result == nonprimary || -z $events_in ]] || close_events_session
             continue
         fi
         read_note "$run_dir/epoch"
-        if [[ $result != "$start" ]]; then
-            start=$result known=OFF
-            end_session
-            see_configuration
+        if [[ $result != "$known_epoch" ]]; then
+            known_epoch=$result scheduler_state=OFF
+            close_events_session
+            load_scheduler_setting
         fi
-        look_after_events
+        coordinate_events
     done
 }
 
 # The configured value applies when it has changed, and when the whole cluster starts, which resets a manual setting.
-see_configuration() { # sets wished, and configured if that value applies
+load_scheduler_setting() { # sets wished, and configured if that value applies
     local result
     read_note "$run_dir/scheduler" OFF
-    wished=$result configured=""
-    read_note "$keep_dir/scheduler" "$wished"
-    [[ $result == "$wished" ]] || configured=$wished
+    scheduler_setting=$result configured=""
+    read_note "$keep_dir/scheduler" "$scheduler_setting"
+    [[ $result == "$scheduler_setting" ]] || configured=$scheduler_setting
     read_note "$run_dir/phase"
-    [[ $result != bootstrapping ]] || configured=$wished
-    note "$keep_dir/scheduler" "$wished"
+    [[ $result != bootstrapping ]] || configured=$scheduler_setting
+    note "$keep_dir/scheduler" "$scheduler_setting"
 }
 
-look_after_events() {
-    pace=5
+coordinate_events() {
+    interval=5
     if [[ ! -e $data_dir/mysql/${register#*.}.ibd ]]; then
         configured="" # a new register starts switched on; a stale OFF would undo the manual switch that created it
-        if [[ $wished != ON ]]; then # events were never enabled: only check occasionally
-            [[ $wished != DISABLED ]] && is_switched_on || return 0
-            wished=ON known=ON
+        if [[ $scheduler_setting != ON ]]; then # events were never enabled: only check occasionally
+            [[ $scheduler_setting != DISABLED ]] && is_scheduler_on || return 0
+            scheduler_setting=ON scheduler_state=ON
         fi
-        if ! all_know_events; then # older members still run their own, so do the same
-            pace=1
-            [[ $known == ON ]] || ! ask_server "SET GLOBAL event_scheduler = ON;" || known=ON
+        if ! all_coordinate_events; then # older members still run their own, so do the same
+            interval=1
+            [[ $scheduler_state == ON ]] || ! run_events_sql "SET GLOBAL event_scheduler = ON;" || scheduler_state=ON
             return
         fi
-        ask_server "$(make_register)" || return 0
+        run_events_sql "$(create_register_sql)" || return 0
     fi
-    pace=0.5
-    follow_register
+    interval=0.5
+    apply_register
 }
 
-is_switched_on() {
+is_scheduler_on() {
     local result client
     read_note "$run_dir/scheduler_seen"
     [[ $result != OFF ]] || ! was_just_synced || return 1
@@ -91,132 +91,132 @@ is_switched_on() {
 }
 
 # Members with older scripts run whatever is enabled on them. They do not know /events, and answer it like /.
-all_know_events() {
+all_coordinate_events() {
     local address
     while read -r _ address; do
         [[ $(status_of "$address" /events) == 202 ]] || return 1
-    done < <(others)
+    done < <(other_members)
 }
 
-follow_register() {
-    local line now="" runner="" switch="" wanted="" undone=0 turn begun=""
-    [[ $known != ON ]] || begun=$register_begun
-    ask_server "$register_statuses $begun $read_register" || return 0
-    while IFS=$'\t' read -r line now runner switch wanted undone; do
+apply_register() {
+    local line actual_state="" runner="" switch="" wanted="" unapplied=0 role record_starts=""
+    [[ $scheduler_state != ON ]] || record_starts=$record_starts_sql
+    run_events_sql "$record_statuses_sql $record_starts $read_register_sql" || return 0
+    while IFS=$'\t' read -r line actual_state runner switch wanted unapplied; do
         [[ $line != register ]] || break
     done <<<"$answer"
-    [[ $line == register ]] || { ask_server "$(make_register)"; return; }
-    see_view
+    [[ $line == register ]] || { run_events_sql "$(create_register_sql)"; return; }
+    load_view_members
     if [[ -e $read_only_table ]]; then
-        [[ $known == OFF ]] || stop_events
+        [[ $scheduler_state == OFF ]] || stop_events
     elif [[ -n $configured ]]; then
-        ! ask_server "$(switch_scheduler "$configured")" || configured=""
-    elif [[ $now == DISABLED ]]; then
-        pace=5
-    elif [[ $now != "$known" ]]; then
-        say "event_scheduler was set to $now manually; applying that to the whole cluster"
-        ! ask_server "SET GLOBAL event_scheduler = OFF; $(switch_scheduler "$now")" || known=OFF
-    elif [[ -e $leaves_events ]]; then
-        if [[ $runner == "$GALERA_MEMBER" ]]; then give_events_to -; else rm -f "$runs_events"; fi
+        ! run_events_sql "$(switch_scheduler_sql "$configured")" || configured=""
+    elif [[ $actual_state == DISABLED ]]; then
+        interval=5
+    elif [[ $actual_state != "$scheduler_state" ]]; then
+        say "event_scheduler was set to $actual_state manually; applying that to the whole cluster"
+        ! run_events_sql "SET GLOBAL event_scheduler = OFF; $(switch_scheduler_sql "$actual_state")" || scheduler_state=OFF
+    elif [[ -e $handover_file ]]; then
+        if [[ $runner == "$GALERA_MEMBER" ]]; then hand_events_to -; else rm -f "$runner_file"; fi
     else
-        take_turn
+        act_on_event_role
     fi
 }
 
-take_turn() {
-    events_turn "$runner" "$wanted" "$members"
-    [[ $turn == claim* ]] || free_since=""
-    case $switch-$turn in
+act_on_event_role() {
+    choose_event_role "$runner" "$wanted" "$members"
+    [[ $role == claim* ]] || vacant_since=""
+    case $switch-$role in
     1-run) run_events ;;
-    0-run) turn=others ;;
-    ?-give*) give_events_to "${turn#give }" ;;
-    1-want) ask_server "REPLACE INTO $register VALUES ('', 'wanted', '$GALERA_MEMBER', UNIX_TIMESTAMP(), 0);" ;;
+    0-run) role=others ;;
+    ?-give*) hand_events_to "${role#give }" ;;
+    1-want) run_events_sql "REPLACE INTO $register VALUES ('', 'wanted', '$GALERA_MEMBER', UNIX_TIMESTAMP(), 0);" ;;
     1-claim*)
-        : "${free_since:=$SECONDS}"
-        ((SECONDS - free_since < ${turn#claim })) || claim_events "$runner"
+        : "${vacant_since:=$SECONDS}"
+        ((SECONDS - vacant_since < ${role#claim })) || claim_events "$runner"
         ;;
     esac
-    [[ $turn == run || $known == OFF ]] || stop_events # it was away, and another member took over
-    ((!undone)) || ask_server "$(alter_events as-registered) $see_registered"
+    [[ $role == run || $scheduler_state == OFF ]] || stop_events # it was away, and another member took over
+    ((!unapplied)) || run_events_sql "$(alter_events as-registered) $snapshot_register_sql"
 }
 
-see_view() { # sets members: their names, oldest first
+load_view_members() { # sets members: their names, oldest first
     local result
     read_note "$run_dir/view_now"
     [[ $result != "$view" ]] || return 0
     view=$result
-    members=$(by_seniority "${view#* }" | cut -d ' ' -f 1 | paste -sd ' ')
+    members=$(members_by_age "${view#* }" | cut -d ' ' -f 1 | paste -sd ' ')
 }
 
 # Chooses the runner: the writer, so that events and clients write on the same member. Live members hand the role
 # over; if the runner is gone, the oldest member claims it, or the next one if the oldest does not.
-events_turn() { # RUNNER WANTED "NAME ..."; sets turn: run | give NAME | want | claim SECONDS | others
-    local name place=0 mine="" runners="" wanteds=""
+choose_event_role() { # RUNNER WANTED "NAME ..."; sets turn: run | give NAME | want | claim SECONDS | others
+    local name rank=0 own_rank="" runner_rank="" wanted_rank=""
     for name in $3; do
-        [[ $name != "$GALERA_MEMBER" ]] || mine=$place
-        [[ $name != "$1" ]] || runners=$place
-        [[ $name != "$2" ]] || wanteds=$place
-        ((++place))
+        [[ $name != "$GALERA_MEMBER" ]] || own_rank=$rank
+        [[ $name != "$1" ]] || runner_rank=$rank
+        [[ $name != "$2" ]] || wanted_rank=$rank
+        ((++rank))
     done
-    turn=others
-    if [[ -z $mine ]]; then
+    role=others
+    if [[ -z $own_rank ]]; then
         return
-    elif [[ -z $runners ]]; then
-        turn="claim $((mine * 2))"
-        [[ $2 != "$GALERA_MEMBER" ]] || turn="claim 0"
-    elif ((runners == mine)); then
-        turn=run
-        [[ -z $wanteds ]] || ((wanteds >= mine)) || turn="give $2"
-    elif ((mine < runners)) && { [[ -z $wanteds ]] || ((mine < wanteds)); }; then
-        turn=want
+    elif [[ -z $runner_rank ]]; then
+        role="claim $((own_rank * 2))"
+        [[ $2 != "$GALERA_MEMBER" ]] || role="claim 0"
+    elif ((runner_rank == own_rank)); then
+        role=run
+        [[ -z $wanted_rank ]] || ((wanted_rank >= own_rank)) || role="give $2"
+    elif ((own_rank < runner_rank)) && { [[ -z $wanted_rank ]] || ((own_rank < wanted_rank)); }; then
+        role=want
     fi
 }
 
 run_events() {
-    set_runners_pace
-    [[ $known == OFF ]] || return 0
-    ask_server "$(alter_events aside) $see_events $await_clock SET GLOBAL event_scheduler = ON;" || return 0
-    known=ON undone=1
-    note "$runs_events" yes
+    set_runner_interval
+    [[ $scheduler_state == OFF ]] || return 0
+    run_events_sql "$(alter_events aside) $snapshot_events_sql $await_clock_sql SET GLOBAL event_scheduler = ON;" || return 0
+    scheduler_state=ON unapplied=1
+    note "$runner_file" yes
     say "This member now runs the cluster's events"
 }
 
 # Events start on the second, and run again if the runner dies before it has recorded the start. So poll just after
 # each second, and once more in case the server was late.
-set_runners_pace() {
+set_runner_interval() {
     local microseconds=$((10#${EPOCHREALTIME#*[.,]})) till=1040000
     ((microseconds >= 300000)) || till=300000
     ((microseconds >= 40000)) || till=40000
-    printf -v pace '%d.%06d' "$(((till - microseconds) / 1000000))" "$(((till - microseconds) % 1000000))"
+    printf -v interval '%d.%06d' "$(((till - microseconds) / 1000000))" "$(((till - microseconds) % 1000000))"
 }
 
 stop_events() { # running events still finish
-    ask_server "SET GLOBAL event_scheduler = OFF; $register_statuses $register_begun" || return 1
-    known=OFF
-    rm -f "$runs_events"
+    run_events_sql "SET GLOBAL event_scheduler = OFF; $record_statuses_sql $record_starts_sql" || return 1
+    scheduler_state=OFF
+    rm -f "$runner_file"
 }
 
-give_events_to() { # MEMBER, or - when stopping: then a successor is named, and any other can step in
+hand_events_to() { # MEMBER, or - when stopping: then a successor is named, and any other can step in
     local next=-
     [[ $1 != - ]] || next=$(tr ' ' '\n' <<<"$members" | grep -vxF -m 1 "$GALERA_MEMBER")
-    ask_server "SET GLOBAL event_scheduler = OFF; $register_statuses $register_begun
+    run_events_sql "SET GLOBAL event_scheduler = OFF; $record_statuses_sql $record_starts_sql
         REPLACE INTO $register VALUES ('', 'wanted', '$next', UNIX_TIMESTAMP(), 0);
         UPDATE $register SET status = '$1' WHERE db = '' AND name = 'runner';" || return 0
-    known=OFF
-    rm -f "$runs_events"
+    scheduler_state=OFF
+    rm -f "$runner_file"
     say "Handed the cluster's events over to another member"
 }
 
 claim_events() { # the departed RUNNER; of two concurrent claims, Galera commits only one
-    ask_server "UPDATE $register SET status = '$GALERA_MEMBER' WHERE db = '' AND name = 'runner' AND status = '$1';
+    run_events_sql "UPDATE $register SET status = '$GALERA_MEMBER' WHERE db = '' AND name = 'runner' AND status = '$1';
         DELETE FROM $register WHERE db = '' AND name = 'wanted';"
 }
 
 # Hands the events over before this member stops, so that the next runner continues at once.
-leave_events() {
-    [[ -e $runs_events ]] || return 0
-    : >"$leaves_events"
-    await_limit 5 events_left || say "Could not hand the cluster's events over to another member"
+hand_over_events() {
+    [[ -e $runner_file ]] || return 0
+    : >"$handover_file"
+    wait_until 5 has_released_events || say "Could not hand the cluster's events over to another member"
 }
 
-events_left() { [[ ! -e $runs_events ]]; }
+has_released_events() { [[ ! -e $runner_file ]]; }

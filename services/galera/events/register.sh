@@ -9,27 +9,27 @@
 # The member that receives a statement records the event's status, because the others get every event as
 # SLAVESIDE_DISABLED, whatever the user specified. They then correct their copies from the register.
 #
-# These functions share the locals of keep_events (events.sh), including:
+# These functions share the locals of events_loop (events.sh), including:
 #   wished   the configured event_scheduler (ON, OFF or DISABLED), or ON if a user switched it on before the register
 #            existed. It decides whether a new register starts switched on.
 #   pace     the seconds until the next poll. ask_server sets it to 5 if it cannot open a session.
 
 readonly register=mysql.galera_swarm_events
-readonly longest_gap=600   # seconds after which a missed due time is skipped, as after any downtime
-readonly patience_unrecorded=3 # seconds to wait for the originating member to record an event's status
+readonly max_catch_up=600   # seconds after which a missed due time is skipped, as after any downtime
+readonly status_record_timeout=3 # seconds to wait for the originating member to record an event's status
 
-make_register() {
+create_register_sql() {
     cat <<-SQL
 		CREATE TABLE IF NOT EXISTS $register (db VARCHAR(64) CHARACTER SET utf8mb3 COLLATE utf8mb3_bin NOT NULL,
 		    name VARCHAR(64) CHARACTER SET utf8mb3 COLLATE utf8mb3_general_ci NOT NULL, status VARCHAR(64) NOT NULL,
 		    altered BIGINT NOT NULL, ran BIGINT NOT NULL, PRIMARY KEY (db, name)) ENGINE = InnoDB
 		    COMMENT = 'galera-swarm: which member runs events, and how far it is';
-		INSERT IGNORE INTO $register VALUES ('', 'runner', '-', UNIX_TIMESTAMP(), $([[ $wished == ON ]] && printf 1 || printf 0));
+		INSERT IGNORE INTO $register VALUES ('', 'runner', '-', UNIX_TIMESTAMP(), $([[ $scheduler_setting == ON ]] && printf 1 || printf 0));
 	SQL
 }
 
-readonly see_events="REPLACE INTO mysql.galera_swarm_seen SELECT db, name, status FROM ($events_here) e;"
-readonly see_registered="REPLACE INTO mysql.galera_swarm_seen SELECT db, name, status FROM $register WHERE db <> '';"
+readonly snapshot_events_sql="REPLACE INTO mysql.galera_swarm_seen SELECT db, name, status FROM ($local_events_sql) e;"
+readonly snapshot_register_sql="REPLACE INTO mysql.galera_swarm_seen SELECT db, name, status FROM $register WHERE db <> '';"
 
 # Writes to the register that read the server's events commit in a statement of their own. With autocommit, they would
 # hold the table lock on mysql.event while they wait for their turn to commit; an earlier DROP DATABASE or ALTER EVENT
@@ -38,31 +38,31 @@ readonly begin_writes="SET autocommit = 0;" commit_writes="COMMIT; SET autocommi
 
 # Records the events that users changed on this member since the last poll. SLAVESIDE_DISABLED means changed
 # elsewhere.
-readonly register_statuses="$begin_writes
-    INSERT INTO $register SELECT e.* FROM ($events_here) e LEFT JOIN $register s ON s.db = e.db AND s.name = e.name
+readonly record_statuses_sql="$begin_writes
+    INSERT INTO $register SELECT e.* FROM ($local_events_sql) e LEFT JOIN $register s ON s.db = e.db AND s.name = e.name
         LEFT JOIN mysql.galera_swarm_seen n ON n.db = e.db AND n.name = e.name
         WHERE e.status <> 'SLAVESIDE_DISABLED' AND (s.name IS NULL OR e.altered > s.altered
             OR (e.altered = s.altered AND n.status <> e.status))
         ON DUPLICATE KEY UPDATE status = VALUES(status), altered = VALUES(altered), ran = GREATEST($register.ran, VALUES(ran));
-    $see_events $commit_writes"
+    $snapshot_events_sql $commit_writes"
 
 # Records which events the runner has started, and removes dropped events.
-readonly register_begun="$begin_writes
-    UPDATE $register s JOIN ($events_here) e ON s.db = e.db AND s.name = e.name SET s.ran = e.ran WHERE e.ran > s.ran;
-    DELETE FROM $register WHERE db <> '' AND (db, name) NOT IN (SELECT e.db, e.name FROM ($events_here) e);
+readonly record_starts_sql="$begin_writes
+    UPDATE $register s JOIN ($local_events_sql) e ON s.db = e.db AND s.name = e.name SET s.ran = e.ran WHERE e.ran > s.ran;
+    DELETE FROM $register WHERE db <> '' AND (db, name) NOT IN (SELECT e.db, e.name FROM ($local_events_sql) e);
     $commit_writes"
 
-readonly read_register="
+readonly read_register_sql="
     SELECT 'register', @@global.event_scheduler, r.status, r.ran, COALESCE(w.status, '-'),
-        (SELECT COUNT(*) FROM ($events_here) e LEFT JOIN $register s ON s.db = e.db AND s.name = e.name
+        (SELECT COUNT(*) FROM ($local_events_sql) e LEFT JOIN $register s ON s.db = e.db AND s.name = e.name
             WHERE e.status <> COALESCE(s.status, '') AND (s.altered >= e.altered OR e.status = 'SLAVESIDE_DISABLED'))
         FROM $register r LEFT JOIN $register w ON w.db = '' AND w.name = 'wanted' WHERE r.db = '' AND r.name = 'runner';"
 
 # The previous runner's clock may be ahead, so it may have served a due time that is still in our future.
-readonly await_clock="
+readonly await_clock_sql="
     DO SLEEP((SELECT GREATEST(0, LEAST(5, MAX(ran) - UNIX_TIMESTAMP(NOW(6)))) FROM $register WHERE db <> ''));"
 
-switch_scheduler() { # ON | OFF
+switch_scheduler_sql() { # ON | OFF
     local to=0
     [[ $1 != ON ]] || to=1
     printf '%s\n' "UPDATE $register SET altered = IF(ran = $to, altered, UNIX_TIMESTAMP()), ran = $to
@@ -71,54 +71,54 @@ switch_scheduler() { # ON | OFF
 
 # One session serves all polls, since starting a client would cost more than the queries. It overrides settings with
 # which COMMIT would end it, or a write would replicate in the middle of a statement (see begin_writes).
-begin_session() {
-    local client begun
+open_events_session() {
+    local client status
     client=$(program mariadb mysql) || return 1
     rm -f "$run_dir/events.in"
     mkfifo "$run_dir/events.in" && client_config "$run_dir/events.cnf" root "$secrets_dir/galera_root_password" || return 1
-    exec {from}< <(as_mysql "$client" --defaults-file="$run_dir/events.cnf" --connect-timeout=4 \
+    exec {events_out}< <(as_mysql "$client" --defaults-file="$run_dir/events.cnf" --connect-timeout=4 \
         --default-character-set=utf8mb4 --unbuffered --force -NB <"$run_dir/events.in" 2>&1)
-    exec {into}>"$run_dir/events.in"
-    ask_server "SET SESSION time_zone = '+00:00', lock_wait_timeout = 5, sql_mode = '', completion_type = 0;
+    exec {events_in}>"$run_dir/events.in"
+    run_events_sql "SET SESSION time_zone = '+00:00', lock_wait_timeout = 5, sql_mode = '', completion_type = 0;
         SET SESSION wsrep_trx_fragment_size = 0;
         SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED;
         CREATE TEMPORARY TABLE mysql.galera_swarm_seen (db VARCHAR(64) CHARACTER SET utf8mb3 COLLATE utf8mb3_bin,
             name VARCHAR(64) CHARACTER SET utf8mb3 COLLATE utf8mb3_general_ci, status VARCHAR(64), PRIMARY KEY (db, name));"
-    begun=$?
+    status=$?
     rm -f "$run_dir"/events.{in,cnf}
-    return "$begun"
+    return "$status"
 }
 
-end_session() {
-    [[ -n $into ]] || return 0
-    exec {into}>&- {from}<&-
-    into="" from=""
+close_events_session() {
+    [[ -n $events_in ]] || return 0
+    exec {events_in}>&- {events_out}<&-
+    events_in="" events_out=""
 }
 
-ask_server() { # STATEMENTS; sets answer to the output and logs SQL errors; 1 if the server does not answer
+run_events_sql() { # STATEMENTS; sets answer to the output and logs SQL errors; 1 if the server does not answer
     local line
-    [[ -n $into ]] || begin_session || { pace=5 && return 1; }
+    [[ -n $events_in ]] || open_events_session || { interval=5 && return 1; }
     answer=""
-    ((++asked))
-    if printf '%s\n%s\n' "$1" "SELECT 'answered', $asked;" >&"$into"; then
-        while IFS= read -r -t 20 line <&"$from"; do
-            [[ $line != answered$'\t'"$asked" ]] || return 0
+    ((++request_id))
+    if printf '%s\n%s\n' "$1" "SELECT 'answered', $request_id;" >&"$events_in"; then
+        while IFS= read -r -t 20 line <&"$events_out"; do
+            [[ $line != answered$'\t'"$request_id" ]] || return 0
             answer+=$line$'\n'
-            [[ $line != ERROR* && $line != trouble* ]] || tell_trouble "$line"
+            [[ $line != ERROR* && $line != trouble* ]] || log_event_error "$line"
         done
     fi
-    end_session
+    close_events_session
     return 1
 }
 
-tell_trouble() { # LINE; logs an error unless it repeats the last one
+log_event_error() { # LINE; logs an error unless it repeats the last one
     local error_text=$1
     [[ ! $1 =~ ^(ERROR\ [^:]*)\ at\ line\ [0-9]+(:.*) ]] || error_text=${BASH_REMATCH[1]}${BASH_REMATCH[2]}
     case $error_text in
     'ERROR 1213 '* | 'ERROR 1047 '* | *'Not connected to Primary'*) return ;; # a conflict, or no quorum
-    "$trouble") return ;;
+    "$last_error") return ;;
     'ERROR 1045 '*) say "No event runs on this member until root@localhost has the stack's root password" ;;
     esac
     say "Event coordination failed: $error_text"
-    trouble=$error_text
+    last_error=$error_text
 }

@@ -3,10 +3,10 @@
 # Reads and changes this server's events without replicating the changes. Specific to MariaDB; another Galera flavor
 # replaces this file.
 
-readonly scheduler_unset=OFF # the server's default for event_scheduler
+readonly scheduler_default=OFF # the server's default for event_scheduler
 
 # One row per event: db, name, status, and the Unix times of its last change by a user and its last start.
-readonly events_here="SELECT db, name, status, UNIX_TIMESTAMP(modified) AS altered,
+readonly local_events_sql="SELECT db, name, status, UNIX_TIMESTAMP(modified) AS altered,
     COALESCE(TIMESTAMPDIFF(SECOND, '1970-01-01', last_executed), 0) AS ran FROM mysql.event"
 
 # Prints SQL that either disables all locally enabled events, so that the scheduler starts with none (aside), or gives
@@ -21,7 +21,7 @@ readonly events_here="SELECT db, name, status, UNIX_TIMESTAMP(modified) AS alter
 #   one.first    the event's first due time; the later due times are first + n * pace
 #   one.pace     its interval; NULL unless given in seconds or minutes, and ALTER EVENT then runs only once
 #   since        the time from which to catch up: the event's last change or start, or the scheduler's last switch,
-#                but at most longest_gap ago (a minute for events that run more often than that)
+#                but at most max_catch_up ago (a minute for events that run more often than that)
 #   missed       the number of due times between since and now
 #   served       the latest due time that has run
 #   began        what last_executed is set to. It changes when the scheduler starts the event.
@@ -30,7 +30,7 @@ alter_events() { # aside | as-registered
     local which="e.status = 'ENABLED'" wanted="'DISABLE ON SLAVE'"
     if [[ $1 == as-registered ]]; then
         which="(e.status <> COALESCE(s.status, 'ENABLED') AND s.altered >= UNIX_TIMESTAMP(e.modified))
-            OR (e.status = 'SLAVESIDE_DISABLED' AND UNIX_TIMESTAMP(e.modified) < UNIX_TIMESTAMP() - $patience_unrecorded)"
+            OR (e.status = 'SLAVESIDE_DISABLED' AND UNIX_TIMESTAMP(e.modified) < UNIX_TIMESTAMP() - $status_record_timeout)"
         wanted="IF(s.status = 'DISABLED' OR s.ran >= UNIX_TIMESTAMP(e.execute_at), 'DISABLE', 'ENABLE')"
     fi
     cat <<-SQL
@@ -38,47 +38,47 @@ alter_events() { # aside | as-registered
 		DELIMITER //
 		BEGIN NOT ATOMIC
 		    DECLARE error_text TEXT;
-		    DECLARE since, served, missed, looks BIGINT;
+		    DECLARE since, served, missed, polls BIGINT;
 		    DECLARE began DATETIME;
-		    FOR one IN (SELECT e.*, $wanted AS wanted, COALESCE(s.ran, 0) AS ran, SUBSTRING_INDEX(e.definer, '@', -1) AS host,
+		    FOR event_row IN (SELECT e.*, $wanted AS wanted, COALESCE(s.ran, 0) AS ran, SUBSTRING_INDEX(e.definer, '@', -1) AS host,
 		            UNIX_TIMESTAMP(e.starts) AS first, GREATEST(UNIX_TIMESTAMP(e.modified), COALESCE(r.altered, 0)) AS known_since,
 		            CASE WHEN e.interval_field LIKE '%SECOND' THEN e.interval_value
-		                WHEN e.interval_field LIKE '%MINUTE' THEN e.interval_value * 60 END AS pace
+		                WHEN e.interval_field LIKE '%MINUTE' THEN e.interval_value * 60 END AS interval_seconds
 		            FROM mysql.event e LEFT JOIN $register s ON s.db = e.db AND s.name = e.name
 		            LEFT JOIN $register r ON r.db = '' AND r.name = 'runner' WHERE $which) DO
 		        BEGIN
 		            DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN
 		                GET DIAGNOSTICS CONDITION 1 error_text = MESSAGE_TEXT;
-		                SELECT 'trouble', CONCAT(one.db, '.', one.name, ': ', error_text);
+		                SELECT 'trouble', CONCAT(event_row.db, '.', event_row.name, ': ', error_text);
 		                SET missed = 0;
 		            END;
-		            SET timestamp = DEFAULT, served = one.ran;
-		            SET since = GREATEST(one.known_since, one.ran, UNIX_TIMESTAMP() - IF(one.pace < 60, 60, $longest_gap));
-		            SET missed = IF(one.wanted = 'ENABLE' AND @@global.event_scheduler = 'ON' AND UNIX_TIMESTAMP() >= one.first,
-		                (UNIX_TIMESTAMP() - one.first) DIV one.pace
-		                    - IF(since > one.first OR since = one.ran, (since - one.first) DIV one.pace, -1), 0);
+		            SET timestamp = DEFAULT, served = event_row.ran;
+		            SET since = GREATEST(event_row.known_since, event_row.ran, UNIX_TIMESTAMP() - IF(event_row.interval_seconds < 60, 60, $max_catch_up));
+		            SET missed = IF(event_row.wanted = 'ENABLE' AND @@global.event_scheduler = 'ON' AND UNIX_TIMESTAMP() >= event_row.first,
+		                (UNIX_TIMESTAMP() - event_row.first) DIV event_row.interval_seconds
+		                    - IF(since > event_row.first OR since = event_row.ran, (since - event_row.first) DIV event_row.interval_seconds, -1), 0);
 		            SET missed = COALESCE(missed, 0);
 		            REPEAT
-		                SET began = IF(since = served, FROM_UNIXTIME(since), NULL), looks = 0;
-		                UPDATE mysql.event SET last_executed = began WHERE db = one.db AND name = one.name AND starts IS NOT NULL;
-		                SET character_set_client = one.character_set_client, collation_connection = one.collation_connection,
+		                SET began = IF(since = served, FROM_UNIXTIME(since), NULL), polls = 0;
+		                UPDATE mysql.event SET last_executed = began WHERE db = event_row.db AND name = event_row.name AND starts IS NOT NULL;
+		                SET character_set_client = event_row.character_set_client, collation_connection = event_row.collation_connection,
 		                    timestamp = since;
 		                EXECUTE IMMEDIATE CONCAT('ALTER DEFINER = \`',
-		                    REPLACE(LEFT(one.definer, CHAR_LENGTH(one.definer) - CHAR_LENGTH(one.host) - 1), '\`', '\`\`'), '\`',
-		                    IF(one.host = '', '', CONCAT('@\`', REPLACE(one.host, '\`', '\`\`'), '\`')), ' EVENT \`',
-		                    REPLACE(one.db, '\`', '\`\`'), '\`.\`', REPLACE(one.name, '\`', '\`\`'), '\` ', one.wanted);
-		                WHILE missed > 0 AND looks < 200 AND began <=>
-		                        (SELECT last_executed FROM mysql.event WHERE db = one.db AND name = one.name) DO
-		                    SET looks = looks + 1;
+		                    REPLACE(LEFT(event_row.definer, CHAR_LENGTH(event_row.definer) - CHAR_LENGTH(event_row.host) - 1), '\`', '\`\`'), '\`',
+		                    IF(event_row.host = '', '', CONCAT('@\`', REPLACE(event_row.host, '\`', '\`\`'), '\`')), ' EVENT \`',
+		                    REPLACE(event_row.db, '\`', '\`\`'), '\`.\`', REPLACE(event_row.name, '\`', '\`\`'), '\` ', event_row.wanted);
+		                WHILE missed > 0 AND polls < 200 AND began <=>
+		                        (SELECT last_executed FROM mysql.event WHERE db = event_row.db AND name = event_row.name) DO
+		                    SET polls = polls + 1;
 		                    DO SLEEP(0.01);
 		                END WHILE;
-		                SET missed = IF(looks < 200, missed - 1, 0), served = IF(since < one.first, one.first,
-		                    one.first + ((since - one.first) DIV one.pace + (began IS NOT NULL OR since > one.first)) * one.pace);
+		                SET missed = IF(polls < 200, missed - 1, 0), served = IF(since < event_row.first, event_row.first,
+		                    event_row.first + ((since - event_row.first) DIV event_row.interval_seconds + (began IS NOT NULL OR since > event_row.first)) * event_row.interval_seconds);
 		                SET since = served;
 		            UNTIL missed <= 0 END REPEAT;
-		            UPDATE mysql.event SET modified = one.modified, db_collation = one.db_collation, last_executed =
-		                IF(starts IS NULL OR NOT last_executed <=> began, last_executed, FROM_UNIXTIME(NULLIF(one.ran, 0)))
-		                WHERE db = one.db AND name = one.name;
+		            UPDATE mysql.event SET modified = event_row.modified, db_collation = event_row.db_collation, last_executed =
+		                IF(starts IS NULL OR NOT last_executed <=> began, last_executed, FROM_UNIXTIME(NULLIF(event_row.ran, 0)))
+		                WHERE db = event_row.db AND name = event_row.name;
 		        END;
 		    END FOR;
 		    SET NAMES utf8mb4;

@@ -12,8 +12,8 @@ claim_initial_bootstrap() { :; }     # PERMIT
 claim_bootstrap() { :; } # UUID of the cluster to bootstrap
 
 peer_addresses() { # one per line, without our own
-    resolved_peers | without_own
+    resolved_peers | without_own_addresses
 }
 
 # Prints lines that begin with a peer's address or our own, unsorted and possibly repeated. Cheap enough for polling.
-everybody() { resolved_lines; }
+all_member_addresses() { resolved_lines; }

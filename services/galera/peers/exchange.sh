@@ -9,20 +9,20 @@
 #             SEAL over NONCE and that line
 
 # A remembered address often belongs to a dead container, and every round of queries waits for it.
-readonly remembered_connect_seconds=0.3
+readonly known_peer_connect_timeout=0.3
 
-seal() { # TEXT; sets sealed
+sign() { # TEXT; sets sealed
     local result
-    sealed=""
+    signature=""
     read_note "$run_dir/exchange_token"
-    [[ -n $result ]] && sealed=$(sha256sum < <(printf '%s\n%s\n%s' "$result" "$1" "$result")) && sealed=${sealed%% *}
+    [[ -n $result ]] && signature=$(sha256sum < <(printf '%s\n%s\n%s' "$result" "$1" "$result")) && signature=${signature%% *}
 }
 
 # ---- peers whose names Docker's DNS has lost ----------------------------------------------------------------------
 # Each member records the address at which it last reached each peer, as client or server, and passes the list on in
 # its answers. An address is only a hint: whatever listens there counts only through its sealed answer.
 
-remember_peer() { # MEMBER ADDRESS
+record_peer() { # MEMBER ADDRESS
     local result
     [[ $1 =~ ^[A-Za-z0-9][A-Za-z0-9._-]*$ && $1 != "$GALERA_MEMBER" && $2 =~ ^[0-9]+(\.[0-9]+){3}$ ]] || return 0
     read_note "$peers_dir/$1"
@@ -30,7 +30,7 @@ remember_peer() { # MEMBER ADDRESS
 }
 
 # Prints the recorded addresses and those that peers passed on in the last round, one per line, possibly repeated.
-remembered_peers() {
+known_peer_addresses() {
     local result addresses
     read_known_peers
     addresses=$result
@@ -53,10 +53,10 @@ forget_departed_peers() {
     done 2>/dev/null
 }
 
-listening_among() { # ADDRESS... -> those that accept a connection
+reachable_addresses() { # ADDRESS... -> those that accept a connection
     local address
     for address; do
-        socat -u /dev/null "TCP4:$address:$exchange_port,connect-timeout=$remembered_connect_seconds" 2>/dev/null &&
+        socat -u /dev/null "TCP4:$address:$exchange_port,connect-timeout=$known_peer_connect_timeout" 2>/dev/null &&
             printf '%s\n' "$address" &
     done
 }
@@ -65,34 +65,34 @@ listening_among() { # ADDRESS... -> those that accept a connection
 
 # Builds this member's answer from its state files. "-" means unknown.
 own_answer() { # [voted]
-    local result data uuid seqno safe flaw now epoch of_epoch line quiet ahead at flow backlog
+    local result data uuid seqno safe flaw current_phase epoch state_epoch line quiet ahead polled_seqno flow backlog
     read_note "$run_dir/epoch" 00000000
     epoch=$result
     read_phase
-    now=$result
+    current_phase=$result
     read_note "$run_dir/state" "- unknown - - -"
-    read -r of_epoch data uuid seqno safe flaw <<<"$result"
-    if [[ $now =~ ^(primary|nonprimary)$ ]]; then # a running server's seqno is neither reported nor needed
+    read -r state_epoch data uuid seqno safe flaw <<<"$result"
+    if [[ $current_phase =~ ^(primary|nonprimary)$ ]]; then # a running server's seqno is neither reported nor needed
         read_note "$run_dir/status"
         uuid=${result##* } data=unknown seqno=- safe=-
-    elif [[ $of_epoch != "$epoch" ]]; then # the epoch changed between the two reads
+    elif [[ $state_epoch != "$epoch" ]]; then # the epoch changed between the two reads
         data=unknown uuid=- seqno=- safe=-
     fi
     read_view
-    count_ahead "$now"
-    read_quiet "$uuid" "$seqno"
-    line="answer member=$GALERA_MEMBER epoch=$epoch phase=$now data=$data uuid=$uuid seqno=$seqno safe=$safe"
+    add_members_ahead "$current_phase"
+    read_view_run "$uuid" "$seqno"
+    line="answer member=$GALERA_MEMBER epoch=$epoch phase=$current_phase data=$data uuid=$uuid seqno=$seqno safe=$safe"
     read_permit && line+=" permit=$result"
     read_override discard && line+=" discard=$result"
     read_override consent && line+=" consent=$result"
     line+=" view_uuid=$view_uuid view_seqno=$view_seqno view=$view_members quiet=$quiet ahead=$ahead"
-    read_lineage "$now" "$data" "$uuid" "$seqno" && line+=" lineage=$result"
-    read_promise && line+=" vote=$result voted=${1:--}"
-    read_given "$now" && line+=" gives=$result"
-    read_server_line && line+=" line=$result"
+    read_lineage "$current_phase" "$data" "$uuid" "$seqno" && line+=" lineage=$result"
+    read_vote && line+=" vote=$result voted=${1:--}"
+    read_served_joiner "$current_phase" && line+=" gives=$result"
+    read_server_series && line+=" line=$result"
     [[ $data == unknown ]] || line+=${flaw:+ flaw=$flaw}
     line+=${GALERA_SEGMENT:+ segment=$GALERA_SEGMENT}
-    ! read_progress 3000000 || line+=" applied=$at flow=$flow"
+    ! read_progress 3000000 || line+=" applied=$polled_seqno flow=$flow"
     [[ ! -e $read_only_table ]] || line+=" read_only=yes"
     [[ ! -e $run_dir/writer ]] || line+=" writer=yes"
     read_note "$run_dir/stalled"
@@ -105,7 +105,7 @@ own_answer() { # [voted]
 
 read_progress() { # MICROSECONDS; sets at, flow and backlog from stall.sh's sample; 1 if that is older
     local stamp=""
-    { read -r stamp at flow backlog <"$run_dir/progress"; } 2>/dev/null
+    { read -r stamp polled_seqno flow backlog <"$run_dir/progress"; } 2>/dev/null
     [[ $stamp =~ ^[0-9]+$ ]] && ((${EPOCHREALTIME/[.,]/} - stamp < $1))
 }
 
@@ -115,7 +115,7 @@ read_permit() { # after find_state
     read_note "$run_dir/permit"
     permit=$result
     [[ -z $permit ]] || read_note "$keep_dir/born"
-    if [[ -n $permit && $result != "$permit" && ($data == none || $(made_by) == "$permit") ]]; then
+    if [[ -n $permit && $result != "$permit" && ($data == none || $(creating_permit) == "$permit") ]]; then
         result=yes
     else
         result=no
@@ -138,7 +138,7 @@ absent_members() {
 
 # A peer half-closes the connection after its request. By default socat then waits only 0.5 s for the reply, which is
 # too short on a busy machine.
-keep_listening() { # PORT PROGRAM
+listen_forever() { # PORT PROGRAM
     while :; do
         as_mysql socat -t30 -T30 "TCP4-LISTEN:$1,fork,reuseaddr,max-children=64,backlog=64" "EXEC:$2" 2>/dev/null
         pause 1
@@ -146,24 +146,24 @@ keep_listening() { # PORT PROGRAM
 }
 
 # Load balancers poll so often that a process per request would cost more than everything else here.
-keep_answering_balancers() {
-    local listener=$program_dir/lb-door asked=$program_dir/lb-health
+serve_health_checks() {
+    local listener=$program_dir/lb-door handler=$program_dir/lb-health
     while perl -c "$listener" 2>/dev/null; do
-        as_mysql perl "$listener" "$health_port" "$run_dir" "$asked" 10
+        as_mysql perl "$listener" "$health_port" "$run_dir" "$handler" 10
         pause 0.1 # two failed checks, 0.25 s apart, make a load balancer close all sessions
     done
-    keep_listening "$health_port" "$asked" # for images without perl or a module (Red Hat packages them singly)
+    listen_forever "$health_port" "$handler" # for images without perl or a module (Red Hat packages them singly)
 }
 
 serve_request() { # one request on stdin, the reply on stdout; no reply without a valid seal
-    local request line verb cluster from from_epoch to_epoch attempt nonce their_seal sealed voted=-
+    local request line verb cluster from from_epoch to_epoch attempt nonce their_signature signature voted=-
     IFS= read -r -t 10 -n 1024 request || return 0
     [[ $request =~ ^[A-Za-z0-9._\ -]+$ ]] || return 0
-    read -r verb cluster from from_epoch to_epoch attempt nonce their_seal <<<"$request"
-    [[ $cluster == "$GALERA_CLUSTER_NAME" && -n $nonce && ${#their_seal} == 64 ]] || return 0
-    seal "request ${request% *}"
-    [[ $sealed == "$their_seal" ]] || return 0
-    remember_peer "$from" "${SOCAT_PEERADDR-}"
+    read -r verb cluster from from_epoch to_epoch attempt nonce their_signature <<<"$request"
+    [[ $cluster == "$GALERA_CLUSTER_NAME" && -n $nonce && ${#their_signature} == 64 ]] || return 0
+    sign "request ${request% *}"
+    [[ $signature == "$their_signature" ]] || return 0
+    record_peer "$from" "${SOCAT_PEERADDR-}"
     case $verb in
     ask) ;;
     vote) voted=$(grant_vote "$from" "$from_epoch" "$attempt" "$to_epoch") ;;
@@ -171,17 +171,17 @@ serve_request() { # one request on stdin, the reply on stdout; no reply without 
     *) return 0 ;;
     esac
     line=$(own_answer "$voted")
-    seal "reply $nonce $line"
-    printf '%s\n%s\n' "$line" "$sealed"
+    sign "reply $nonce $line"
+    printf '%s\n%s\n' "$line" "$signature"
 }
 
 # ---- asking ------------------------------------------------------------------------------------------------------
 
-resolved_lines() { timeout "$((${ask_limit:=$((2 + extra_seconds))} + 1))" getent ahostsv4 "$GALERA_PEERS"; }
+resolved_lines() { timeout "$((${peer_timeout:=$((2 + extra_seconds))} + 1))" getent ahostsv4 "$GALERA_PEERS"; }
 
 resolved_peers() { resolved_lines | awk '{ print $1 }' | sort -u; }
 
-without_own() { # (addresses on stdin)
+without_own_addresses() { # (addresses on stdin)
     local own address
     own=" $(hostname -I 2>/dev/null) "
     while read -r address; do
@@ -191,46 +191,46 @@ without_own() { # (addresses on stdin)
 
 # Sets the timeout for a peer's answer. A dead peer does not even accept the connection, but on an overloaded machine
 # every peer is slow, and a fixed timeout might never collect all required answers.
-set_ask_limit() { # SECONDS without a decision
-    ask_limit=$((2 + extra_seconds + $1 / 5))
-    ((ask_limit <= 20)) || ask_limit=20
+set_peer_timeout() { # SECONDS without a decision
+    peer_timeout=$((2 + extra_seconds + $1 / 5))
+    ((peer_timeout <= 20)) || peer_timeout=20
 }
 
 # Extends the timeout for peers that have just answered. They are alive but may be slow, as may the disk that records
 # their vote, and restarting the election costs more than waiting.
-ask_patiently() { # ask_peer... | ask_all
-    local ask_limit=$((${ask_limit:-2} + 6))
+with_longer_timeout() { # query_peer... | query_all_peers
+    local peer_timeout=$((${peer_timeout:-2} + 6))
     "$@"
 }
 
 # Prints one peer's answer and its address; nothing if the peer is unreachable, too slow, or lacks the token.
-ask_peer() { # ADDRESS VERB TO_EPOCH ATTEMPT [SECONDS to connect]
-    local result nonce request reply line sealed
+query_peer() { # ADDRESS VERB TO_EPOCH ATTEMPT [SECONDS to connect]
+    local result nonce request reply line signature
     read_id
     nonce=$result
     read_note "$run_dir/epoch"
     request="$2 $GALERA_CLUSTER_NAME $GALERA_MEMBER $result $3 $4 $nonce"
-    seal "request $request"
-    reply=$(timeout "${ask_limit:=$((2 + extra_seconds))}" socat -t"$ask_limit" - "TCP4:$1:$exchange_port,connect-timeout=${5:-$((2 + extra_seconds))}" \
-        <<<"$request $sealed" 2>/dev/null | head -c 8192)
+    sign "request $request"
+    reply=$(timeout "${peer_timeout:=$((2 + extra_seconds))}" socat -t"$peer_timeout" - "TCP4:$1:$exchange_port,connect-timeout=${5:-$((2 + extra_seconds))}" \
+        <<<"$request $signature" 2>/dev/null | head -c 8192)
     line=${reply%%$'\n'*}
-    [[ $line =~ ^answer\ [A-Za-z0-9=,.:_/\ -]+$ ]] && seal "reply $nonce $line" && [[ $sealed == "${reply#*$'\n'}" ]] || return 0
+    [[ $line =~ ^answer\ [A-Za-z0-9=,.:_/\ -]+$ ]] && sign "reply $nonce $line" && [[ $signature == "${reply#*$'\n'}" ]] || return 0
     printf '%s address=%s\n' "$line" "$1"
 }
 
-ask_all() { # queries all peers in parallel; prints one answer per line
+query_all_peers() { # queries all peers in parallel; prints one answer per line
     local result address dir
     local -a pids=()
     local -A connect_seconds=()
     dir=$(mktemp -d "$run_dir/asked.XXXXXXXX")
-    for address in $(remembered_peers | without_own); do
-        connect_seconds[$address]=$remembered_connect_seconds
+    for address in $(known_peer_addresses | without_own_addresses); do
+        connect_seconds[$address]=$known_peer_connect_timeout
     done
     for address in $(peer_addresses); do
         connect_seconds[$address]=$((2 + extra_seconds))
     done
     for address in "${!connect_seconds[@]}"; do
-        ask_peer "$address" ask - - "${connect_seconds[$address]}" >"$dir/$address" &
+        query_peer "$address" ask - - "${connect_seconds[$address]}" >"$dir/$address" &
         pids+=("$!")
     done
     ((${#pids[@]} == 0)) || wait "${pids[@]}"
@@ -239,22 +239,22 @@ ask_all() { # queries all peers in parallel; prints one answer per line
 }
 
 collect_answers() { # DIRECTORY with a file for each address
-    local result file line passed_on=""
+    local result file line relayed=""
     for file in "$1"/*; do
         read_note "$file"
         line=$result
         [[ -n $line ]] || continue
         read_field "$line" member
-        remember_peer "$result" "${file##*/}"
+        record_peer "$result" "${file##*/}"
         read_field "$line" peers
-        [[ ! $result =~ ^[0-9.,]+$ ]] || passed_on+=,$result
+        [[ ! $result =~ ^[0-9.,]+$ ]] || relayed+=,$result
         printf '%s\n' "$line"
     done
     read_note "$run_dir/passed_on"
-    [[ $result == "$passed_on" ]] || note "$run_dir/passed_on" "$passed_on" || :
+    [[ $result == "$relayed" ]] || note "$run_dir/passed_on" "$relayed" || :
 }
 
-table() { # SECONDS_WAITED  (answers of the others on stdin) -> the table for decide.sh
+election_table() { # SECONDS_WAITED  (answers of the others on stdin) -> the table for decide.sh
     printf 'self %s\nabsent %s\n%s\n' "$GALERA_MEMBER" "$(absent_members)" "$(own_answer)"
     (($1 < 10)) || printf 'waited long\n'
     cat

@@ -17,10 +17,10 @@ read_view() {
 
 # The names in wsrep_notify_cmd's --members UUID/NAME/ADDRESS,..., sorted.
 member_names() { # MEMBERS
-    local one
-    for one in ${1//,/ }; do
-        one=${one#*/}
-        printf '%s\n' "${one%%/*}"
+    local entry
+    for entry in ${1//,/ }; do
+        entry=${entry#*/}
+        printf '%s\n' "${entry%%/*}"
     done | LC_ALL=C sort -u | paste -sd, -
 }
 
@@ -62,7 +62,7 @@ record_view() { # UUID NAMES SEQNO
 
 # Tracks the run of views with consecutive seqnos, which had no transaction between them. A run is valid for one
 # branch of the history only, so it restarts after a join or a view with an unknown seqno.
-note_quiet() { # UUID SEQNO of a view
+record_view_run() { # UUID SEQNO of a view
     local result uuid first last
     read_note "$keep_dir/quiet" "- - -1"
     read -r uuid first last <<<"$result"
@@ -76,7 +76,7 @@ note_quiet() { # UUID SEQNO of a view
 }
 
 # Sets quiet to the first seqno of the run of views that ends at this position; "-" if no recorded run ends there.
-read_quiet() { # UUID SEQNO; sets quiet
+read_view_run() { # UUID SEQNO; sets quiet
     local result
     quiet=-
     read_note "$keep_dir/quiet"
@@ -87,11 +87,11 @@ read_quiet() { # UUID SEQNO; sets quiet
 # Records the members of a Primary component that continued without this member. Elections then wait for them as for
 # members of the last view, so this member cannot undo the operator's promotion while they are down or unreachable.
 # File ahead: UUID NAME,NAME,...
-note_ahead() { # UUID NAMES
+record_members_ahead() { # UUID NAMES
     [[ $(noted "$keep_dir/ahead") == "$1 $2" ]] || note_durably "$keep_dir/ahead" "$1 $2"
 }
 
-count_ahead() { # PHASE, after read_view; sets ahead, and adds it to view_members
+add_members_ahead() { # PHASE, after read_view; sets ahead, and adds it to view_members
     local result name
     ahead=-
     case $1 in primary | nonprimary) return ;; esac

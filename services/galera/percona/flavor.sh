@@ -49,7 +49,7 @@ monitor_options() { :; } # this client uses TLS on a socket only on request
 readonly transfer_dir=sst-xb-tmpdir
 clear_transfer() { rm -rf "${data_dir:?}/$transfer_dir"; } # never while a server runs
 
-other_server() { [[ ! -e $data_dir/aria_log_control ]] || printf 'MariaDB'; } # names the data's flavor, if not ours
+foreign_flavor() { [[ ! -e $data_dir/aria_log_control ]] || printf 'MariaDB'; } # names the data's flavor, if not ours
 
 install_data() { # DIR, empty -> the server's system tables and our accounts; sets failure
     local server
@@ -60,10 +60,10 @@ install_data() { # DIR, empty -> the server's system tables and our accounts; se
         return 1
     }
     # root has no password yet, but only mysql and root can reach the socket. An init file would ignore errors.
-    found "$1" /dev/null "--default-time-zone=SYSTEM" time_zone_statements account_statements
+    run_setup_sql "$1" /dev/null "--default-time-zone=SYSTEM" time_zone_statements account_statements
 }
 
-found() { # DIR PASSWORD_FILE OPTION FUNCTION...: functions that print the statements; sets failure
+run_setup_sql() { # DIR PASSWORD_FILE OPTION FUNCTION...: functions that print the statements; sets failure
     local part sql_file=$run_dir/founding.sql status
     (umask 077 && : >"$sql_file") || return 1
     for part in "${@:4}"; do
@@ -110,23 +110,23 @@ adapt_dump() { # FILE (its text on stdin)
     # shellcheck disable=SC2016 # MySQL's quotes
     LC_ALL=C sed -E '1s,^/\*M!999999\\- .*,,
         /^SET @@GLOBAL\.GTID_PURGED=/,/;$/s/.*//
-        s/^USE `mysql`;$/'"$foreign_accounts/"
+        s/^USE `mysql`;$/'"$foreign_accounts_error/"
 }
 
 # --skip-grant-tables allows the login; the first statement, FLUSH PRIVILEGES, enables accounts again.
-renew_accounts() { # DIR FUNCTION...: functions that print further statements; sets failure
-    found "$1" "$secrets_dir/galera_root_password" --skip-grant-tables flush_statement account_statements "${@:2}"
+recreate_accounts() { # DIR FUNCTION...: functions that print further statements; sets failure
+    run_setup_sql "$1" "$secrets_dir/galera_root_password" --skip-grant-tables flush_statement account_statements "${@:2}"
 }
 
 flush_statement() { printf 'FLUSH PRIVILEGES;\n'; }
 
 # Closes sessions that have been idle for a while first, then busy sessions in ever shorter pauses.
-end_pausing() { # LOGIN HOSTS -> sessions that are left
-    local left="" pace paces=("3 100" "6 20" "6 5")
-    [[ ! -s $reserved_file ]] || paces=("1 100" "14 5") # a former writer's sessions are cut after 5 s
-    for pace in "${paces[@]}"; do
+close_idle_sessions() { # LOGIN HOSTS -> sessions that are left
+    local left="" stage stages=("3 100" "6 20" "6 5")
+    [[ ! -s $reserved_file ]] || stages=("1 100" "14 5") # a former writer's sessions are cut after 5 s
+    for stage in "${stages[@]}"; do
         # shellcheck disable=SC2086 # two words
-        left=$(end_idle "$1" "$2" $pace)
+        left=$(close_idle_for "$1" "$2" $stage)
         [[ $left != 0 ]] || break
     done
     printf '%s' "$left"
@@ -135,28 +135,28 @@ end_pausing() { # LOGIN HOSTS -> sessions that are left
 # MySQL has no compound statements outside procedures, and a procedure would be replicated, so one session polls and
 # kills in a loop. Only our own programs use the socket. Reads of innodb_trx must be more than 0.1 s apart, or InnoDB
 # repeats its cached result. TIME_MS is specific to Percona Server.
-end_idle() { # LOGIN HOSTS SECONDS MILLISECONDS -> sessions that are left
-    local client until=$((EPOCHSECONDS + $3)) line left="" ends from into hosts
-    hosts=$(from_hosts "$2")
+close_idle_for() { # LOGIN HOSTS SECONDS MILLISECONDS -> sessions that are left
+    local client until=$((EPOCHSECONDS + $3)) line left="" kills session_out session_in hosts
+    hosts=$(host_condition "$2")
     client=$(program mysql) || return 1
     coproc SESSION {
         as_mysql timeout "$(($3 + 3))" "$client" --defaults-file="$1" --connect-timeout=2 --unbuffered --force -NB \
             2>/dev/null
     }
-    from=${SESSION[0]} into=${SESSION[1]}
+    session_out=${SESSION[0]} session_in=${SESSION[1]}
     while [[ $left != 0 ]] && ((EPOCHSECONDS <= until)); do
-        left="" ends="" line=""
+        left="" kills="" line=""
         printf '%s\n' "SELECT p.id FROM information_schema.processlist p
             LEFT JOIN information_schema.innodb_trx t ON t.trx_mysql_thread_id = p.id
             WHERE $hosts AND p.command = 'Sleep' AND p.time_ms >= $4 AND t.trx_id IS NULL;
-            SELECT 'all';" >&"$into" || break
-        while read -r -t 3 line <&"$from" && [[ $line =~ ^[0-9]+$ ]]; do
-            ends+="KILL CONNECTION $line; "
+            SELECT 'all';" >&"$session_in" || break
+        while read -r -t 3 line <&"$session_out" && [[ $line =~ ^[0-9]+$ ]]; do
+            kills+="KILL CONNECTION $line; "
         done
         [[ $line == all ]] || break
-        printf '%s\n' "$ends DO SLEEP(0.12);
-            SELECT COUNT(*) FROM information_schema.processlist WHERE $hosts;" >&"$into" || break
-        read -r -t 3 left <&"$from" || break
+        printf '%s\n' "$kills DO SLEEP(0.12);
+            SELECT COUNT(*) FROM information_schema.processlist WHERE $hosts;" >&"$session_in" || break
+        read -r -t 3 left <&"$session_out" || break
     done
     printf '%s' "$left"
 }

@@ -2,4 +2,4 @@
 # MySQL's process list does not show a session's memory, so no session is ended for it.
 
 guard_memory() { :; }
-note_killed_for_memory() { :; }
+record_memory_kill() { :; }

@@ -3,27 +3,27 @@
 # Replaces MariaDB's schedule.sh for Percona XtraDB Cluster. Its events are in the data dictionary, which only
 # statements can change, and ALTER EVENT cannot be prepared.
 
-readonly scheduler_unset=ON # the server's default for event_scheduler
+readonly scheduler_default=ON # the server's default for event_scheduler
 
 # One row per event: db, name, status, and the Unix times of its last change by a user and its last start. From 8.4
 # on, the status SLAVESIDE_DISABLED is called REPLICA_SIDE_DISABLED.
-readonly events_here="SELECT event_schema AS db, event_name AS name,
+readonly local_events_sql="SELECT event_schema AS db, event_name AS name,
     REPLACE(status, 'REPLICA_SIDE_', 'SLAVESIDE_') AS status, UNIX_TIMESTAMP(last_altered) AS altered,
     COALESCE(UNIX_TIMESTAMP(CONVERT_TZ(last_executed, time_zone, '+00:00')), 0) AS ran FROM information_schema.events"
 
 # As for MariaDB, but a query builds the statements first. They are returned in hex, since names may contain anything,
 # and in the event's character set if that is latin1 or a utf8 variant; all others agree on ASCII.
 alter_events() { # aside | as-registered
-    local which="e.status = 'ENABLED'" wanted="'DISABLE ON SLAVE'" word since client connection hex
+    local which="e.status = 'ENABLED'" wanted="'DISABLE ON SLAVE'" tag since client connection hex
     if [[ $1 == as-registered ]]; then
         which="(e.status <> COALESCE(s.status, 'ENABLED') AND s.altered >= UNIX_TIMESTAMP(e.last_altered))
-            OR (e.status LIKE '%SIDE_DISABLED' AND UNIX_TIMESTAMP(e.last_altered) < UNIX_TIMESTAMP() - $patience_unrecorded)"
+            OR (e.status LIKE '%SIDE_DISABLED' AND UNIX_TIMESTAMP(e.last_altered) < UNIX_TIMESTAMP() - $status_record_timeout)"
         wanted="IF(s.status = 'DISABLED', 'DISABLE', 'ENABLE')"
     fi
-    ask_server "SELECT 'alter', since, client, connection,
+    run_events_sql "SELECT 'alter', since, client, connection,
             IF(client = 'latin1', HEX(CONVERT(alter_it USING latin1)), HEX(alter_it))
         FROM (SELECT e.character_set_client AS client, e.collation_connection AS connection,
-            GREATEST(UNIX_TIMESTAMP(e.last_altered), COALESCE(r.altered, 0), UNIX_TIMESTAMP() - $longest_gap,
+            GREATEST(UNIX_TIMESTAMP(e.last_altered), COALESCE(r.altered, 0), UNIX_TIMESTAMP() - $max_catch_up,
                 COALESCE(s.ran + (s.ran = UNIX_TIMESTAMP(CONVERT_TZ(e.starts, e.time_zone, '+00:00'))), s.ran, 0)) AS since,
             CONCAT('ALTER DEFINER = \`', REPLACE(LEFT(e.definer, CHAR_LENGTH(e.definer)
                     - CHAR_LENGTH(SUBSTRING_INDEX(e.definer, '@', -1)) - 1), '\`', '\`\`'), '\`@\`',
@@ -32,8 +32,8 @@ alter_events() { # aside | as-registered
             FROM information_schema.events e LEFT JOIN $register s ON s.db = e.event_schema AND s.name = e.event_name
             LEFT JOIN $register r ON r.db = '' AND r.name = 'runner' WHERE $which) AS events;" >&2 || return 0
     printf 'SET SESSION wsrep_on = OFF, sql_log_bin = OFF;\n'
-    while IFS=$'\t' read -r word since client connection hex; do
-        [[ $word == alter ]] || continue
+    while IFS=$'\t' read -r tag since client connection hex; do
+        [[ $tag == alter ]] || continue
         printf 'SET character_set_client = %s, collation_connection = %s, timestamp = %s;\n' "$client" "$connection" "$since"
         # shellcheck disable=SC2001 # only bash 5.2 could
         printf '%b;\n' "$(sed 's/../\\x&/g' <<<"$hex")"

@@ -2,6 +2,6 @@
 # shellcheck disable=SC2154 # names are shared with the files this is sourced beside
 # MySQL 8 upgrades its system tables itself, before it accepts clients.
 
-see_tables() { :; }
-renew_tables() { :; }
-note_synced() { note "$run_dir/once_synced" yes; } # for health
+check_system_tables() { :; }
+upgrade_tables_until_done() { :; }
+record_synced() { note "$run_dir/once_synced" yes; } # for health

@@ -30,7 +30,7 @@ is_trusted() { # ADDRESS
     [[ $result == *",$1,"* ]]
 }
 
-keep_trust() {
+proxy_trust_loop() {
     local result file wanted
     while pause 0.25; do
         wanted=,
@@ -40,19 +40,19 @@ keep_trust() {
             if ((EPOCHSECONDS - ${result%% *} > trust_seconds)); then rm -f "$file"; else wanted+=${file##*/},; fi
         done
         read_note "$trusted_file" ,
-        [[ $result == "$wanted" || ! -e $run_dir/was_primary ]] || trust "$wanted" || pause 1
+        [[ $result == "$wanted" || ! -e $run_dir/was_primary ]] || set_trusted_proxies "$wanted" || pause 1
     done
 }
 
-trust() { # ,ADDRESS,ADDRESS,
+set_trusted_proxies() { # ,ADDRESS,ADDRESS,
     local client login=$run_dir/trust.cnf
-    client=$(program mariadb mysql) && log_in_to_end "$login" &&
+    client=$(program mariadb mysql) && write_kill_login "$login" &&
         as_mysql timeout 4 "$client" --defaults-file="$login" --connect-timeout=2 \
             -e "SET GLOBAL proxy_protocol_networks = '${1#,}'" && note "$trusted_file" "$1"
 }
 
 # The process list shows the client's address, so a trusted load balancer sends its number as the client's port.
-hosts_behind() { # ADDRESS of a load balancer -> a LIKE pattern for its sessions
+balancer_host_pattern() { # ADDRESS of a load balancer -> a LIKE pattern for its sessions
     local number
     read -r _ number _ <<<"$(noted "$balancers_dir/$1")"
     if is_trusted "$1"; then printf '%%:%s' "$number"; else printf '%s:%%' "$1"; fi

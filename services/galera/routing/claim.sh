@@ -6,61 +6,61 @@
 
 # Seconds from the start of a handover until its remaining sessions are cut, and until it ends in any case.
 readonly cut_after=5 release_after=15
-: "${patience_news:=2}" # seconds
+: "${wakeup_timeout:=2}" # seconds
 
 # Background loop: keeps health answers cached and, while load balancers poll for the writer, contends for that role
 # in each new view. The FIFO news wakes it, and slow work runs in jobs, because clients wait until a new view is
 # handled. The read times out only to notice that the polling has stopped.
-keep_claim() {
-    local result view="" contender="" noting="" news
-    exec {news}<>"$run_dir/news"
+routing_loop() {
+    local result view="" contender_pid="" poller_pid="" wakeup_fd
+    exec {wakeup_fd}<>"$run_dir/news"
     while :; do
-        read -r -t "$patience_news" -u "$news" _
-        see_off_leavers
-        if ! runs_in_component; then
-            end_job "$noting"
-            noting=""
-        elif ! is_at_work "$noting"; then
-            keep_noting &
-            noting=$!
+        read -r -t "$wakeup_timeout" -u "$wakeup_fd" _
+        drain_stopping_balancers
+        if ! is_in_primary_component; then
+            stop_job "$poller_pid"
+            poller_pid=""
+        elif ! is_job_running "$poller_pid"; then
+            health_poll_loop &
+            poller_pid=$!
         fi
-        if is_asked_for_writes && read_phase && [[ $result == primary ]]; then
+        if is_polled_for_writer && read_phase && [[ $result == primary ]]; then
             read_note "$run_dir/view_now"
         else
             result=""
         fi
         if [[ $result != "$view" ]]; then
             view=$result
-            end_job "$contender"
+            stop_job "$contender_pid"
             if [[ -n $view ]]; then
-                contend "$(seniors | cut -d ' ' -f 2)" "$(juniors | cut -d ' ' -f 2)" &
+                contend_for_writer "$(older_members | cut -d ' ' -f 2)" "$(younger_members | cut -d ' ' -f 2)" &
             else
-                resign &
+                resign_as_writer &
             fi
-            contender=$!
+            contender_pid=$!
         fi
     done
 }
 
-is_at_work() { [[ -n $1 ]] && kill -0 "$1" 2>/dev/null; } # PID of a job of this shell
+is_job_running() { [[ -n $1 ]] && kill -0 "$1" 2>/dev/null; } # PID of a job of this shell
 
-end_job() { # PID
+stop_job() { # PID
     [[ -z $1 ]] || { kill "$1" && wait "$1"; } 2>/dev/null
 }
 
-contend() { # OLDER YOUNGER: the addresses of the view's other members
-    local older=$1 younger=${2-} pace handover_began="" closer=""
+contend_for_writer() { # OLDER YOUNGER: the addresses of the view's other members
+    local older=$1 younger=${2-} interval handover_start="" closer_pid=""
     local -A silent_since=() refusals=() unanswered_since=()
     trap '' PIPE
-    [[ -z $older$younger ]] || coproc asker { exec perl "$program_dir/lb-ask" "$health_port" 2>/dev/null; }
+    [[ -z $older$younger ]] || coproc status_client { exec perl "$program_dir/lb-ask" "$health_port" 2>/dev/null; }
     while :; do
         apply_writer_rules
-        pause "$pace"
+        pause "$interval"
     done
 }
 
-resign() { # for a member that is not Synced and Primary, or that no load balancer polls
-    local handover_began="" closer=""
+resign_as_writer() { # for a member that is not Synced and Primary, or that no load balancer polls
+    local handover_start="" closer_pid=""
     until hand_over; do
         pause 0.1
     done
@@ -70,7 +70,7 @@ resign() { # for a member that is not Synced and Primary, or that no load balanc
 # Reads, as locals of contend:
 #   older, younger            the other members' addresses, one a line
 # Reads, as files in $run_dir:
-#   serves (serves_file)      the cached health result: yes, spare, behind or no (poll.sh)
+#   serves (health_cache_file)      the cached health result: yes, spare, behind or no (poll.sh)
 #   stalled                   the best HTTP status that a stalled member may return, and the cause (stall.sh)
 #   locked                    is not empty while a client's lock stalls the writer (locks.sh)
 #   draining (drain_file)     handing-over or leaving, while the member prepares to stop (leaving.sh)
@@ -79,12 +79,12 @@ resign() { # for a member that is not Synced and Primary, or that no load balanc
 #   reserved (reserved_file)  is not empty from before the claim until the handover has ended
 #   cut (cut_file)            exists while the load balancers are to cut the writer port's remaining sessions
 # Keeps between turns, as locals of contend:
-#   silent_since, refusals    by address, the failed health checks of older members (an_older_one_serves)
+#   silent_since, refusals    by address, the failed health checks of older members (older_member_serves)
 #   unanswered_since          by address, when a member stopped answering about its reservation (is_reserved_by)
-#   handover_began, closer    the start of a handover, and the PID of the job that closes its sessions (hand_over)
+#   handover_start, closer    the start of a handover, and the PID of the job that closes its sessions (hand_over)
 # Sets pace, the seconds until the next turn, which is short while clients may be waiting for a writer.
 apply_writer_rules() {
-    pace=0.1
+    interval=0.1
     if _rule_yield_if_unable; then return; fi
     if _rule_yield_to_older_member; then return; fi
     if _rule_remain_writer; then return; fi
@@ -96,10 +96,10 @@ apply_writer_rules() {
 # Rule 1. The cached poll is empty for a moment whenever it is rewritten, which must not count as a refusal.
 _rule_yield_if_unable() {
     local result serves="" stall_status drain
-    { read -r _ serves _ <"$serves_file"; } 2>/dev/null
+    { read -r _ serves _ <"$health_cache_file"; } 2>/dev/null
     read_note "$run_dir/stalled" 200
     stall_status=$result
-    if writes_wait_for_lock && ! a_younger_one_took_over; then stall_status=200; fi
+    if writes_wait_for_lock && ! younger_member_took_over; then stall_status=200; fi
     read_note "$drain_file"
     drain=$result
     if [[ $serves == no || $serves == behind || $stall_status != 200* || $drain == leaving ]]; then
@@ -111,7 +111,7 @@ _rule_yield_if_unable() {
 
 # Rule 2.
 _rule_yield_to_older_member() {
-    if an_older_one_serves; then
+    if older_member_serves; then
         yield_role
         return 0
     fi
@@ -121,7 +121,7 @@ _rule_yield_to_older_member() {
 # Rule 3.
 _rule_remain_writer() {
     if [[ -e $claim_file ]]; then
-        pace=0.4
+        interval=0.4
         return 0
     fi
     return 1
@@ -129,7 +129,7 @@ _rule_remain_writer() {
 
 # Rule 4.
 _rule_yield_while_draining() {
-    if [[ -e $drain_file ]] && a_younger_one_serves; then
+    if [[ -e $drain_file ]] && younger_member_serves; then
         yield_role
         return 0
     fi
@@ -143,7 +143,7 @@ _rule_reserve() {
         hand_over
     elif [[ ! -s $reserved_file ]]; then
         echo yes >"$reserved_file"
-        pace=0.01
+        interval=0.01
     else
         return 1
     fi
@@ -154,7 +154,7 @@ _rule_reserve() {
 _rule_claim() {
     if ! is_reserved_by "$younger"; then
         [[ ! -e $cut_file ]] || rm -f "$cut_file"
-        handover_began="" closer="" unanswered_since=()
+        handover_start="" closer_pid="" unanswered_since=()
         say "This member is now the writer of the load balancers"
         : >"$claim_file"
     fi
@@ -165,9 +165,9 @@ yield_role() {
     if ! hand_over; then
         return 0
     elif has_several_older_members; then
-        pace=1 # another member is next in line, so poll less often
+        interval=1 # another member is next in line, so poll less often
     else
-        pace=0.4
+        interval=0.4
     fi
 }
 
@@ -178,19 +178,19 @@ has_several_older_members() { [[ $older == *$'\n'* ]]; }
 hand_over() {
     [[ ! -e $claim_file ]] || { rm -f "$claim_file" && say "This member hands the writer role over"; }
     [[ -s $reserved_file ]] || return 0
-    : "${handover_began:=$SECONDS}"
-    if ! has_writer_sessions || ((SECONDS - handover_began >= release_after)); then
-        [[ -n $closer && ! -e $cut_file ]] || kill_cut_sessions
+    : "${handover_start:=$SECONDS}"
+    if ! has_writer_sessions || ((SECONDS - handover_start >= release_after)); then
+        [[ -n $closer_pid && ! -e $cut_file ]] || kill_cut_sessions
         : >"$reserved_file" # clients are waiting, and a busy server is slow to start rm
         rm -f "$cut_file"
-        handover_began="" closer=""
+        handover_start="" closer_pid=""
         return 0
     fi
-    if [[ -z $closer ]] && writer_port_is_paused; then
-        see_off_writers &
-        closer=$! handover_began=$SECONDS
+    if [[ -z $closer_pid ]] && writer_port_is_paused; then
+        close_writer_sessions &
+        closer_pid=$! handover_start=$SECONDS
     fi
-    if [[ ! -e $cut_file ]] && ((SECONDS - handover_began > cut_after)); then
+    if [[ ! -e $cut_file ]] && ((SECONDS - handover_start > cut_after)); then
         say "The load balancers cut the writer port's remaining sessions"
         : >"$cut_file"
     fi
@@ -216,7 +216,7 @@ is_reserved_by() { # ADDRESSES
 
 # A younger member takes the role from a writer that was silent or cut off. It gives the role back only to a member
 # that serves readers, which a locked one does not. So both would stay writers, and this one would return old rows.
-a_younger_one_took_over() {
+younger_member_took_over() {
     local result address
     for address in $younger; do
         read_status_of "$address" /reserved
@@ -225,7 +225,7 @@ a_younger_one_took_over() {
     return 1
 }
 
-a_younger_one_serves() {
+younger_member_serves() {
     local result address
     for address in $younger; do
         read_status_of "$address" /
@@ -236,7 +236,7 @@ a_younger_one_serves() {
 
 # A member that does not answer counts as serving for a while, since it may only be slow. The holder of the claim
 # gives it back only when an older member answers 200; otherwise one lost answer would make both refuse writes.
-an_older_one_serves() {
+older_member_serves() {
     local result address count
     for address in $older; do
         read_status_of "$address" /
@@ -264,7 +264,7 @@ an_older_one_serves() {
 
 # Uses the coprocess, since several process starts a second slow the server down. Falls back if the image lacks perl.
 read_status_of() { # ADDRESS PATH
-    local into=${asker[1]-} from=${asker[0]-}
-    { [[ -n $into && -n $from ]] && echo "$1 $2" >&"$into" && IFS= read -r result <&"$from"; } 2>/dev/null ||
+    local client_in=${status_client[1]-} client_out=${status_client[0]-}
+    { [[ -n $client_in && -n $client_out ]] && echo "$1 $2" >&"$client_in" && IFS= read -r result <&"$client_out"; } 2>/dev/null ||
         result=$(status_of "$1" "$2")
 }

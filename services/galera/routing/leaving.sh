@@ -10,21 +10,21 @@
 # First the reader port sends no new connections, and then the writer port, which starts the handover (claim.sh). Then
 # the sessions are closed between transactions. Each step has a timeout, so that the member always stops.
 drain() {
-    leave_events
-    is_asked_for_writes || return 0
+    hand_over_events
+    is_polled_for_writer || return 0
     say "Draining client connections"
     note "$drain_file" handing-over
-    await_limit 3 all_asked_since "$EPOCHSECONDS"
-    [[ ! -e $claim_file ]] || await_limit 15 has_no_long_transaction
-    end_sessions %:% pause_writer_port
+    wait_until 3 all_checked_since "$EPOCHSECONDS"
+    [[ ! -e $claim_file ]] || wait_until 15 has_no_long_transaction
+    close_sessions %:% pause_writer_port
 }
 
 pause_writer_port() {
     note "$drain_file" leaving
-    await_limit 3 writer_port_is_paused || say "A load balancer has not repeated its health check"
+    wait_until 3 writer_port_is_paused || say "A load balancer has not repeated its health check"
 }
 
-await_limit() { # SECONDS CONDITION...
+wait_until() { # SECONDS CONDITION...
     local until=$((SECONDS + $1))
     until "${@:2}"; do
         ((SECONDS < until)) || return 1
@@ -36,14 +36,14 @@ await_limit() { # SECONDS CONDITION...
 has_no_long_transaction() {
     [[ -z $(as_supervisor "SET time_zone = SYSTEM; SELECT id FROM information_schema.innodb_trx
         JOIN information_schema.processlist ON id = trx_mysql_thread_id
-        WHERE $(from_hosts "$(balanced_hosts)") AND trx_started < NOW() - INTERVAL 1 SECOND" 4) ]]
+        WHERE $(host_condition "$(balancer_host_patterns)") AND trx_started < NOW() - INTERVAL 1 SECOND" 4) ]]
 }
 
 # Load balancers cannot see where a transaction ends, so the former writer closes their sessions. A replica's
 # session never pauses, and the replica resumes by itself.
-see_off_writers() {
-    [[ $(noted "$drain_file") == leaving ]] || end_sessions "$(balanced_hosts)" & # drain closes all sessions
-    kill_balanced "command LIKE 'Binlog Dump%'"
+close_writer_sessions() {
+    [[ $(noted "$drain_file") == leaving ]] || close_sessions "$(balancer_host_patterns)" & # drain closes all sessions
+    kill_balancer_sessions "command LIKE 'Binlog Dump%'"
 }
 
 # Ends the sessions that load balancers have cut because a handover timed out.
@@ -52,68 +52,68 @@ see_off_writers() {
 kill_cut_sessions() {
     local connected
     connected=$(awk '$4 == "01" { printf "%s,", $3 }' "${proc_dir:-/proc}/net/tcp")
-    kill_balanced "command <> 'Sleep' AND NOT FIND_IN_SET(CONCAT(
+    kill_balancer_sessions "command <> 'Sleep' AND NOT FIND_IN_SET(CONCAT(
         HEX(REVERSE(INET6_ATON(SUBSTRING_INDEX(host, ':', 1)))), ':',
         LPAD(CONV(SUBSTRING_INDEX(host, ':', -1), 10, 16), 4, '0')), '$connected')"
 }
 
-kill_balanced() { # CONDITION on the process list; only sessions of load balancers
+kill_balancer_sessions() { # CONDITION on the process list; only sessions of load balancers
     local kills
     kills=$(as_supervisor "SELECT CONCAT('KILL CONNECTION ', id, ';') FROM information_schema.processlist
-        WHERE $(from_hosts "$(balanced_hosts)") AND $1" 4)
+        WHERE $(host_condition "$(balancer_host_patterns)") AND $1" 4)
     [[ -z $kills ]] || as_supervisor "${kills%;}" 4
 }
 
-balanced_hosts() { # prints a LIKE pattern for the sessions of each load balancer, also of a silent one
+balancer_host_patterns() { # prints a LIKE pattern for the sessions of each load balancer, also of a silent one
     local file hosts=()
-    for file in "$asked_dir"/*-writer; do
+    for file in "$checks_dir"/*-writer; do
         file=${file##*/}
-        hosts+=("$(hosts_behind "${file%-writer}")")
+        hosts+=("$(balancer_host_pattern "${file%-writer}")")
     done
     printf '%s' "${hosts[*]}"
 }
 
-from_hosts() { # PATTERNS -> an SQL condition; with only_existing, it leaves out sessions that start later
+host_condition() { # PATTERNS -> an SQL condition; with only_existing, it leaves out sessions that start later
     printf "(host LIKE '%s')%s" "${1// /\' OR host LIKE \'}" "${only_existing:+ AND id < CONNECTION_ID()}"
 }
 
-all_asked_since() { # TIME; strictly after it, since times are recorded in whole seconds
+all_checked_since() { # TIME; strictly after it, since times are recorded in whole seconds
     local stamp
     while read -r stamp _; do
         ((stamp > $1)) || return 1
-    done < <(askers)
+    done < <(recent_checks)
 }
 
 # Did every recent health check get 404, which means draining? The backup agent uses this before a backup.
-all_notified() { ! askers | grep -qv ' 404$'; }
+all_notified() { ! recent_checks | grep -qv ' 404$'; }
 
 # Closes the sessions of load balancers that announced a stop, so that their clients reconnect through another.
 # Later sessions stay, because a load balancer serves clients again while it waits for a transaction.
-see_off_leavers() {
+drain_stopping_balancers() {
     local file
-    for file in "$leavers_dir"/*; do
+    for file in "$stopping_balancers_dir"/*; do
         [[ -e $file ]] || continue
         rm -f "$file"
-        only_existing=yes end_sessions "$(hosts_behind "${file##*/}")" &
+        only_existing=yes close_sessions "$(balancer_host_pattern "${file##*/}")" &
     done
 }
 
-# Closes TCP sessions, never within a transaction (end_pausing in flavor.sh). Only our own programs use the socket and
+# Closes TCP sessions, never within a transaction (close_idle_sessions in flavor.sh). Only our own programs use the socket and
 # the loopback address.
 # HOSTS are LIKE patterns, by default all clients. COMMAND runs once the login is ready, which can take seconds.
-end_sessions() { # [HOSTS [COMMAND]]
+close_sessions() { # [HOSTS [COMMAND]]
     local left login
     login=$(mktemp "$run_dir/login.XXXXXXXX") || return 1
-    log_in_to_end "$login"
+    write_kill_login "$login"
     "${2:-:}"
-    left=$(end_pausing "$login" "${1-%:%}")
+    left=$(close_idle_sessions "$login" "${1-%:%}")
     rm -f "$login"
     [[ $left == 0 ]] || say "Sessions that were never idle between transactions and remain open: ${left:-unknown}"
 }
 
 # Prefers the account mysql, since root's password may have changed since this container got its secret. Uses root in
 # clusters that were created before mysql had the privilege.
-log_in_to_end() { # FILE
+write_kill_login() { # FILE
     local client
     client=$(program mariadb mysql) || return 1
     client_config "$1" mysql "$secrets_dir/galera_monitor_password"

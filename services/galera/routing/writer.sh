@@ -13,37 +13,37 @@
 # shellcheck source=services/galera/routing/poll.sh
 . "${BASH_SOURCE[0]%/*}/poll.sh"
 
-readonly leavers_dir=$run_dir/leavers
-readonly asked_dir=$run_dir/asked drain_file=$run_dir/draining claim_file=$run_dir/writer serves_file=$run_dir/serves
+readonly stopping_balancers_dir=$run_dir/leavers
+readonly checks_dir=$run_dir/asked drain_file=$run_dir/draining claim_file=$run_dir/writer health_cache_file=$run_dir/serves
 # The writer has claim_file. Its reserved_file is not empty from before its claim until its last session of
 # the writer port has ended. It has cut_file once those sessions have had their time.
 readonly reserved_file=$run_dir/reserved cut_file=$run_dir/cut
-readonly recent=5              # seconds within which a live load balancer polls again
+readonly recent_seconds=5              # seconds within which a live load balancer polls again
 # Within this time a dead member has left the view, and a slow one has answered.
 readonly silence_seconds=$((3 + ${GALERA_EXTRA_SILENCE_SECONDS:-0}))
 
 # Prints the members of a view, oldest first: NAME ADDRESS. An id is a version 1 UUID, with the time of joining.
-by_seniority() { # MEMBERS (UUID/NAME/ADDRESS:PORT,...)
-    local one id rest address
-    for one in ${1//,/ }; do
-        id=${one%%/*} rest=${one#*/} address=${one##*/}
+members_by_age() { # MEMBERS (UUID/NAME/ADDRESS:PORT,...)
+    local entry id rest address
+    for entry in ${1//,/ }; do
+        id=${entry%%/*} rest=${entry#*/} address=${entry##*/}
         [[ $id =~ ^$uuid_pattern$ ]] || continue
         [[ ! $address =~ ^(.*):[0-9]+$ ]] || address=${BASH_REMATCH[1]}
         printf '%s%s%s%s %s %s\n' "${id:15:3}" "${id:9:4}" "${id:0:8}" "${id:19}" "${rest%%/*}" "$address"
     done | LC_ALL=C sort | cut -d ' ' -f 2-
 }
 
-view_now() { # MEMBERS of the view this server is in
+current_view() { # MEMBERS of the view this server is in
     local line
     line=$(noted "$run_dir/view_now")
     printf '%s' "${line#* }"
 }
 
-seniors() { by_seniority "$(view_now)" | sed "/^$GALERA_MEMBER /,\$d"; }
+older_members() { members_by_age "$(current_view)" | sed "/^$GALERA_MEMBER /,\$d"; }
 
-juniors() { by_seniority "$(view_now)" | sed "0,/^$GALERA_MEMBER /d"; }
+younger_members() { members_by_age "$(current_view)" | sed "0,/^$GALERA_MEMBER /d"; }
 
-others() { by_seniority "$(view_now)" | sed "/^$GALERA_MEMBER /d"; }
+other_members() { members_by_age "$(current_view)" | sed "/^$GALERA_MEMBER /d"; }
 
 # A writer that a client has locked keeps its role, since a handover would close that client's session. Writes
 # wait for the lock, as on a single server.
@@ -64,18 +64,18 @@ status_of() { # ADDRESS PATH
 
 # ---- the load balancers that poll ------------------------------------------------------------------------------------
 
-# Overwrites in place (all lines have one length); if the file were truncated, keep_claim could see it empty.
-note_asker() { # ADDRESS PATH STATUS
-    [[ ! $1 =~ ^[0-9.]+$ ]] || printf '%s %s\n' "$EPOCHSECONDS" "$3" 1<>"$asked_dir/$1${2//\//-}"
+# Overwrites in place (all lines have one length); if the file were truncated, routing_loop could see it empty.
+record_check() { # ADDRESS PATH STATUS
+    [[ ! $1 =~ ^[0-9.]+$ ]] || printf '%s %s\n' "$EPOCHSECONDS" "$3" 1<>"$checks_dir/$1${2//\//-}"
 }
 
 # Prints TIME STATUS for each recent poll.
-askers() {
+recent_checks() {
     local file stamp status
-    for file in "$asked_dir"/*; do
+    for file in "$checks_dir"/*; do
         stamp="" status=""
         { read -r stamp status <"$file"; } 2>/dev/null
-        if [[ $stamp =~ ^[0-9]+$ ]] && ((EPOCHSECONDS - stamp <= recent)); then
+        if [[ $stamp =~ ^[0-9]+$ ]] && ((EPOCHSECONDS - stamp <= recent_seconds)); then
             printf '%s %s\n' "$stamp" "$status" 2>/dev/null # the reader may have seen enough
         fi
     done
@@ -84,15 +84,15 @@ askers() {
 read_writer_polls() { # ADDRESS=STATUS ... of the load balancers that have recently polled for the writer
     local file stamp status
     result=""
-    for file in "$asked_dir"/*-writer; do
+    for file in "$checks_dir"/*-writer; do
         stamp="" status=""
         { read -r stamp status <"$file"; } 2>/dev/null
         file=${file##*/}
-        [[ ! $stamp =~ ^[0-9]+$ ]] || ((EPOCHSECONDS - stamp > recent)) || result+="${file%-writer}=$status "
+        [[ ! $stamp =~ ^[0-9]+$ ]] || ((EPOCHSECONDS - stamp > recent_seconds)) || result+="${file%-writer}=$status "
     done
 }
 
-is_asked_for_writes() {
+is_polled_for_writer() {
     local result
     read_writer_polls
     [[ -n $result ]]
@@ -106,7 +106,7 @@ writer_port_is_paused() { # were all load balancers asked to keep their sessions
 
 # Only a load balancer can tell the sessions of its two ports apart. Each of its polls for the writer says
 # whether it has such sessions here or still sends them (HAProxy's `http-check send-state`).
-note_use() { # ADDRESS STATE; in place, like note_asker
+record_writer_port_use() { # ADDRESS STATE; in place, like record_check
     local is_used=1
     [[ $2 != @(DOWN|NOLB)*' scur=0/'* ]] || is_used=0
     [[ ! $1 =~ ^[0-9.]+$ ]] || echo "$is_used" 1<>"$run_dir/used-by-$1"
@@ -122,6 +122,6 @@ has_writer_sessions() { # or may get some; load balancers of earlier releases re
     return 1
 }
 
-note_leaver() { # ADDRESS; accepted only from a load balancer, which has polled for the writer
-    [[ ! $1 =~ ^[0-9.]+$ || ! -e $asked_dir/$1-writer ]] || : >"$leavers_dir/$1"
+record_stopping_balancer() { # ADDRESS; accepted only from a load balancer, which has polled for the writer
+    [[ ! $1 =~ ^[0-9.]+$ || ! -e $checks_dir/$1-writer ]] || : >"$stopping_balancers_dir/$1"
 }

@@ -8,8 +8,8 @@ readonly recovery_options=(--wsrep-recover --wsrep-on=ON --wsrep-cluster-address
 readonly setup_options=(--wsrep-on=OFF --wsrep-provider=none --skip-networking --skip-log-bin --expire-logs-days=0
     --event-scheduler=OFF --innodb-buffer-pool-dump-at-shutdown=OFF)
 # For creating the system tables, when some options in the user's file cannot work yet.
-readonly founding_options=(--default-time-zone=SYSTEM --enforce-storage-engine= --skip-log-bin --expire-logs-days=0)
-# Has its own connections: for the agents, and for our scripts when clients have used up theirs (note_crowding).
+readonly install_options=(--default-time-zone=SYSTEM --enforce-storage-engine= --skip-log-bin --expire-logs-days=0)
+# Has its own connections: for the agents, and for our scripts when clients have used up theirs (update_extra_port_login).
 readonly extra_port=3316
 
 # Other members run a DDL statement with the global settings and all privileges, not those of the client's session.
@@ -39,7 +39,7 @@ default_options() { # defaults that the user's files may override
     printf '%s\n' tcp_keepalive_time=10 tcp_keepalive_interval=2 tcp_keepalive_probes=5
     # Otherwise a session that first writes with wsrep_on=OFF, as that of events.sh does, puts checksums into its later write
     # sets. The other members cannot apply those, and vote this one out.
-    [[ $(server_line) == - ]] || (($(server_line) < 1104)) || printf '%s\n' binlog_legacy_event_pos=ON
+    [[ $(server_series) == - ]] || (($(server_series) < 1104)) || printf '%s\n' binlog_legacy_event_pos=ON
     # Only the statement digests: every other instrument costs time and memory.
     [[ -z ${GALERA_QUERY_STATISTICS-} ]] || printf 'performance_schema%s\n' =ON '_instrument=%=OFF' '_instrument=statement/%=ON' \
         _digests_size=2000 _{accounts,hosts,users,session_connect_attrs}_size=0 \
@@ -68,22 +68,22 @@ readonly transfer_dir=.sst # where an SST is received, inside the data directory
 # then give up, and in a new container another process often has it (wsrep_sst_common, check_pid).
 clear_transfer() { rm -f "$data_dir/wsrep_sst.pid"; }
 
-other_server() { [[ ! -e $data_dir/mysql.ibd ]] || printf 'MySQL 8'; } # names the data's flavor, if not ours
+foreign_flavor() { [[ ! -e $data_dir/mysql.ibd ]] || printf 'MySQL 8'; } # names the data's flavor, if not ours
 
 install_data() { # DIR, empty -> the server's system tables and our accounts; sets failure
     local install
     install=$(program mariadb-install-db mysql_install_db) || return 1
     "$install" --defaults-file="$run_dir/my.cnf" --datadir="$1" --user=mysql --skip-test-db --wsrep-on=OFF \
-        --auth-root-authentication-method=normal "${founding_options[@]}" --log-error="$run_dir/install.log" \
+        --auth-root-authentication-method=normal "${install_options[@]}" --log-error="$run_dir/install.log" \
         >"$run_dir/install.out" 2>&1 || {
         failure="the server cannot make its data: $(last_errors "$run_dir/install.log" "$run_dir/install.out")"
         return 1
     }
-    found "$1" time_zone_statements account_statements
+    run_setup_sql "$1" time_zone_statements account_statements
 }
 
 # Runs statements with --bootstrap, which stops at the first error and ignores privileges.
-found() { # DIR FUNCTION...: functions that print the statements; sets failure
+run_setup_sql() { # DIR FUNCTION...: functions that print the statements; sets failure
     local dir=$1 part sql_file=$run_dir/founding.sql
     shift
     failure="the accounts could not be created"
@@ -91,7 +91,7 @@ found() { # DIR FUNCTION...: functions that print the statements; sets failure
     for part in "$@"; do
         "$part" >>"$sql_file" || return 1
     done
-    if setup_server "$dir" --bootstrap "${founding_options[@]}" --log-error="$run_dir/accounts.log" <"$sql_file"; then
+    if run_setup_server "$dir" --bootstrap "${install_options[@]}" --log-error="$run_dir/accounts.log" <"$sql_file"; then
         rm -f "$sql_file"
         return
     fi
@@ -144,16 +144,16 @@ account_statements() {
 # Makes a dump loadable. In a MySQL dump, renames collations to the names of MariaDB 11.4.5 and removes the source's
 # GTIDs. Lines that begin with INSERT hold rows and stay unchanged. No line is deleted, since errors cite line
 # numbers. In a dump of an older MariaDB, mysql.user is a table, where it is now a view.
-# MySQL's own database `mysql` cannot be loaded, so the dump fails there with foreign_accounts (bootstrap/scripts.sh).
+# MySQL's own database `mysql` cannot be loaded, so the dump fails there with foreign_accounts_error (bootstrap/scripts.sh).
 adapt_dump() { # FILE (its text on stdin)
     # shellcheck disable=SC2016 # MySQL's quotes
-    if grep -aq '^-- MySQL dump ' < <(unpacked "$1" 2>/dev/null | head -n 9); then
+    if grep -aq '^-- MySQL dump ' < <(decompress "$1" 2>/dev/null | head -n 9); then
         LC_ALL=C sed -E '/^INSERT /b
             /utf8mb4_[a-z_]*0900_/{ s/utf8mb4_0900_bin/utf8mb4_nopad_bin/g; s/utf8mb4_0900_/utf8mb4_uca1400_nopad_/g
             '"$(printf 's/utf8mb4_%s_0900_/utf8mb4_uca1400_%s_nopad_/g;' "${languages_of_mysql[@]}")"' }
             /^SET @@GLOBAL\.GTID_PURGED=/,/;$/s/.*//
             /^CHANGE REPLICATION SOURCE TO /{ s/REPLICATION SOURCE/MASTER/; s/SOURCE_/MASTER_/g; }
-            s/^USE `mysql`;$/'"$foreign_accounts/"
+            s/^USE `mysql`;$/'"$foreign_accounts_error/"
     else
         LC_ALL=C sed '/^USE `mysql`;$/,/^USE /s/^DROP TABLE IF EXISTS `user`;$/DROP VIEW IF EXISTS `user`; &/'
     fi
@@ -163,17 +163,17 @@ readonly languages_of_mysql=(cs czech da danish de_pb german2 eo esperanto es sp
     sv swedish tr turkish vi vietnamese)
 
 # A dump of all databases brings its server's accounts, perhaps in an older table format. Recreates ours; others stay.
-renew_accounts() { # DIR FUNCTION...: functions that print further statements; sets failure
+recreate_accounts() { # DIR FUNCTION...: functions that print further statements; sets failure
     local zones=:
     if [[ -n $(find "$1/mysql" -name '*.frm' -newer "$run_dir/scripts.begun" -print -quit) ]]; then
         say "Initial bootstrap: the init scripts replaced system tables; repairing them"
-        renew_system_tables "$1" || return 1
+        repair_system_tables "$1" || return 1
         zones=time_zone_statements
     fi
-    found "$1" "$zones" account_statements "${@:2}" && : >"$run_dir/scripts.begun"
+    run_setup_sql "$1" "$zones" account_statements "${@:2}" && : >"$run_dir/scripts.begun"
 }
 
-renew_system_tables() { # DIR; sets failure
+repair_system_tables() { # DIR; sets failure
     local upgrade status
     upgrade=$(program mariadb-upgrade mysql_upgrade) || return 1
     # The dump's server may not have known the time zone that the user's file names.
@@ -202,14 +202,14 @@ renew_system_tables() { # DIR; sets failure
 # check from the KILL. Reads of innodb_trx must be more than 0.1 s apart, or InnoDB repeats its cached result and a
 # transaction could be missed. So each turn watches the sessions for at least 120 ms, and then until a busy session has
 # just ended a statement (ended_now), or until 400 ms have passed.
-end_pausing() { # LOGIN HOSTS -> sessions that are left
+close_idle_sessions() { # LOGIN HOSTS -> sessions that are left
     local client hosts careful_seconds=12
     [[ ! -s $reserved_file ]] || careful_seconds=3 # a former writer's sessions are cut after 5 s
-    hosts=$(from_hosts "$2")
+    hosts=$(host_condition "$2")
     client=$(program mariadb mysql) || return 1
     as_mysql timeout 18 "$client" --defaults-file="$1" --connect-timeout=2 -NB 2>/dev/null <<-SQL
 		CREATE TEMPORARY TABLE mysql.galera_swarm_seen
-		    (session BIGINT PRIMARY KEY, at_work BIGINT, looks INT, total DOUBLE);
+		    (session BIGINT PRIMARY KEY, last_query_id BIGINT, idle_samples INT, total DOUBLE);
 		DELIMITER //
 		BEGIN NOT ATOMIC
 		    DECLARE start, turn DATETIME(6) DEFAULT SYSDATE(6);
@@ -221,23 +221,23 @@ end_pausing() { # LOGIN HOSTS -> sessions that are left
 		            INSERT INTO mysql.galera_swarm_seen
 		                SELECT id, IF(command = 'Sleep', 0, query_id), command = 'Sleep', IF(command = 'Sleep', time_ms, 0)
 		                FROM information_schema.processlist WHERE $hosts AND host NOT LIKE '127.0.0.1:%'
-		                ON DUPLICATE KEY UPDATE at_work = IF(command = 'Sleep', at_work, query_id),
-		                    looks = looks + (command = 'Sleep'), total = total + IF(command = 'Sleep', time_ms, 0);
+		                ON DUPLICATE KEY UPDATE last_query_id = IF(command = 'Sleep', last_query_id, query_id),
+		                    idle_samples = idle_samples + (command = 'Sleep'), total = total + IF(command = 'Sleep', time_ms, 0);
 		            DO SLEEP(0.004);
 		            SELECT COUNT(*) INTO ended_now
 		                FROM information_schema.processlist p JOIN mysql.galera_swarm_seen s ON s.session = p.id
-		                WHERE p.command = 'Sleep' AND p.query_id = s.at_work AND p.time_ms <= 4;
+		                WHERE p.command = 'Sleep' AND p.query_id = s.last_query_id AND p.time_ms <= 4;
 		        UNTIL SYSDATE(6) > turn + INTERVAL IF(ended_now, 120, 400) * 1000 MICROSECOND END REPEAT;
-		        FOR one IN (SELECT p.id AS session, p.query_id AS latest, CASE
+		        FOR candidate IN (SELECT p.id AS session, p.query_id AS latest, CASE
 		                WHEN p.time_ms >= 1000 OR SYSDATE(6) > start + INTERVAL $careful_seconds SECOND THEN 1e12
-		                WHEN p.query_id = s.at_work AND p.time_ms <= 5 THEN 6
-		                WHEN s.looks >= 10 AND p.time_ms BETWEEN 50 AND s.total / s.looks THEN s.total / s.looks
+		                WHEN p.query_id = s.last_query_id AND p.time_ms <= 5 THEN 6
+		                WHEN s.idle_samples >= 10 AND p.time_ms BETWEEN 50 AND s.total / s.idle_samples THEN s.total / s.idle_samples
 		                ELSE -1 END AS till
 		            FROM information_schema.processlist p JOIN mysql.galera_swarm_seen s ON s.session = p.id
 		            LEFT JOIN information_schema.innodb_trx t ON t.trx_mysql_thread_id = p.id
 		            WHERE $hosts AND host NOT LIKE '127.0.0.1:%' AND p.command = 'Sleep' AND t.trx_id IS NULL) DO
-		            SET target = (SELECT COALESCE(MAX(id), 0) FROM information_schema.processlist WHERE id = one.session
-		                AND command = 'Sleep' AND query_id = one.latest AND time_ms <= one.till);
+		            SET target = (SELECT COALESCE(MAX(id), 0) FROM information_schema.processlist WHERE id = candidate.session
+		                AND command = 'Sleep' AND query_id = candidate.latest AND time_ms <= candidate.till);
 		            KILL CONNECTION target;
 		        END FOR;
 		        DO SLEEP(0.01); -- those that were ended are gone by then

@@ -9,7 +9,7 @@ readonly privileged="mysql.global_priv WHERE User NOT LIKE 'galera\\_swarm%'
     (SELECT grantee FROM information_schema.user_privileges WHERE privilege_type = 'READ_ONLY ADMIN')"
 # A grant on a database that does not exist marks the accounts that get READ_ONLY ADMIN back. Unlike a row
 # in a table, it follows RENAME USER and DROP USER.
-readonly demotion_mark="SHOW VIEW ON \`galera-swarm-demoted\`.*"
+readonly demotion_grant="SHOW VIEW ON \`galera-swarm-demoted\`.*"
 readonly demoted="mysql.db WHERE Db = 'galera-swarm-demoted'"
 
 # A joiner gets the table only with its IST or SST, so it relies on its peers' answers.
@@ -20,11 +20,11 @@ read_only_option() {
     printf -- --read-only=ON
 }
 
-keep_read_only() {
-    local result start="" due=0 was_primary="" pace=0.2
+read_only_loop() {
+    local result checked_epoch="" due=0 was_primary="" interval=0.2
     # Without a binary log, a cluster is neither a replica nor a source, but it may have been one.
-    grep -qs wsrep_gtid_mode "$config_dir/conf.d/50-user.cnf" || pace=2
-    while pause "$pace"; do
+    grep -qs wsrep_gtid_mode "$config_dir/conf.d/50-user.cnf" || interval=2
+    while pause "$interval"; do
         read_phase
         if [[ $result != primary ]]; then
             # Another member takes over the replication, so this one must not resume it when it returns.
@@ -40,11 +40,11 @@ keep_read_only() {
             if refuse_writes; then due=$((SECONDS + 15)); else due=0; fi
         elif [[ -e $read_only_file ]]; then
             accept_writes && due=0
-        elif [[ $result != "$start" ]] && ((SECONDS >= due)); then
-            start=$result
+        elif [[ $result != "$checked_epoch" ]] && ((SECONDS >= due)); then
+            checked_epoch=$result
             # The data may be restored from a read-only time, or have the role of an earlier release.
             if grep -qsE 'galera-swarm-demoted|galera_swarm_writer' "$data_dir"/mysql/{db,global_priv}.MAD; then
-                accept_writes || start="" due=$((SECONDS + 15))
+                accept_writes || checked_epoch="" due=$((SECONDS + 15))
             fi
         fi
     done
@@ -62,13 +62,13 @@ refuse_writes() {
 		    DECLARE CONTINUE HANDLER FOR 1094, 1141 BEGIN END; -- the session has ended; another member was faster
 		    IF @@global.event_scheduler = 'ON' THEN SET GLOBAL event_scheduler = OFF; END IF;
 		    $(for_each_account "$privileged")
-		        EXECUTE IMMEDIATE CONCAT('GRANT $demotion_mark TO ', one.account);
-		        EXECUTE IMMEDIATE CONCAT('REVOKE READ_ONLY ADMIN ON *.* FROM ', one.account);
+		        EXECUTE IMMEDIATE CONCAT('GRANT $demotion_grant TO ', cursor_row.account);
+		        EXECUTE IMMEDIATE CONCAT('REVOKE READ_ONLY ADMIN ON *.* FROM ', cursor_row.account);
 		    END FOR;
 		    IF $is_new OR @@global.read_only IN (0, 'OFF') THEN
-		        FOR one IN (SELECT id FROM information_schema.processlist WHERE id <> CONNECTION_ID() AND user <> 'system user'
+		        FOR cursor_row IN (SELECT id FROM information_schema.processlist WHERE id <> CONNECTION_ID() AND user <> 'system user'
 		                AND command <> 'Binlog Dump' AND (host LIKE '%:%' OR command = 'Connect')) DO
-		            KILL CONNECTION one.id;
+		            KILL CONNECTION cursor_row.id;
 		        END FOR;
 		        SET GLOBAL read_only = ON;
 		    END IF;
@@ -91,8 +91,8 @@ accept_writes() {
 		    IF $is_ours THEN SET GLOBAL read_only = OFF; END IF;
 		    $(replace_role)
 		    $(for_each_account "$demoted")
-		        EXECUTE IMMEDIATE CONCAT('GRANT READ_ONLY ADMIN ON *.* TO ', one.account);
-		        EXECUTE IMMEDIATE CONCAT('REVOKE $demotion_mark FROM ', one.account);
+		        EXECUTE IMMEDIATE CONCAT('GRANT READ_ONLY ADMIN ON *.* TO ', cursor_row.account);
+		        EXECUTE IMMEDIATE CONCAT('REVOKE $demotion_grant FROM ', cursor_row.account);
 		    END FOR;
 		END //
 	SQL
@@ -106,8 +106,8 @@ replace_role() {
     cat <<-SQL
 		IF EXISTS (SELECT 1 FROM mysql.global_priv WHERE User = 'galera_swarm_writer' AND Host = '') THEN
 		    $(for_each_account "mysql.roles_mapping WHERE Role = 'galera_swarm_writer' AND Host <> ''")
-		        EXECUTE IMMEDIATE CONCAT('GRANT ', IF(one.account = '''galera_swarm_agent''@''%''',
-		            'READ_ONLY ADMIN ON *.*', '$demotion_mark'), ' TO ', one.account);
+		        EXECUTE IMMEDIATE CONCAT('GRANT ', IF(cursor_row.account = '''galera_swarm_agent''@''%''',
+		            'READ_ONLY ADMIN ON *.*', '$demotion_grant'), ' TO ', cursor_row.account);
 		    END FOR;
 		    DROP ROLE IF EXISTS galera_swarm_writer;
 		END IF;
@@ -119,12 +119,12 @@ replace_role() {
 for_each_account() { # "TABLE WHERE CONDITION"
     local accounts="$1 AND (User, Host) <> ('root', 'localhost')"
     cat <<-SQL
-		SELECT 60 * LEAST(4, variable_value + 0) INTO @patience FROM information_schema.global_status
+		SELECT 60 * LEAST(4, variable_value + 0) INTO @head_start FROM information_schema.global_status
 		    WHERE variable_name = 'WSREP_LOCAL_INDEX';
-		WHILE @patience > 0 AND EXISTS (SELECT 1 FROM $accounts) DO
-		    SET @patience = @patience - 1 + SLEEP(0.05);
+		WHILE @head_start > 0 AND EXISTS (SELECT 1 FROM $accounts) DO
+		    SET @head_start = @head_start - 1 + SLEEP(0.05);
 		END WHILE;
-		FOR one IN (SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS account FROM $accounts) DO
+		FOR cursor_row IN (SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS account FROM $accounts) DO
 	SQL
 }
 

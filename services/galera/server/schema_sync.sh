@@ -5,7 +5,7 @@
 # statement, and the member syncs those files whenever that has happened.
 # File schema-synced: TIME MOUNTS   the last change of grastate.dat that is covered, and mounts_id at that time
 
-keep_schema_synced() {
+schema_sync_loop() {
     while pause 0.5; do
         sync_schema 2>/dev/null # a database may be dropped meanwhile; the next call tries again
     done

@@ -5,10 +5,10 @@
 readonly socket=/run/mysqld/mysqld.sock
 
 galera_library() {
-    local one
-    for one in /usr/lib/galera/libgalera_smm.so /usr/lib/libgalera_smm.so /usr/lib64/galera-4/libgalera_smm.so \
+    local path
+    for path in /usr/lib/galera/libgalera_smm.so /usr/lib/libgalera_smm.so /usr/lib64/galera-4/libgalera_smm.so \
         /usr/lib64/galera4/libgalera_smm.so; do
-        [[ ! -e $one ]] || { printf '%s' "$one" && return; }
+        [[ ! -e $path ]] || { printf '%s' "$path" && return; }
     done
     say "This image has no Galera library" >&2
     return 1
@@ -88,12 +88,12 @@ write_server_config() {
 		OWNED
     } >"$run_dir/my.cnf" && chown mysql: "$run_dir/my.cnf"
     umask 022
-    keep_logs
+    link_log_directories
 }
 
 # Links the user's log directories into the volume. Otherwise the logs would be lost with the container, or the server
 # would fail if the image lacks the directory. Crash recovery needs the binary log, so it must stay with the data.
-keep_logs() {
+link_log_directories() {
     local directory kept
     my_print_defaults --defaults-file="$run_dir/my.cnf" mysqld server mariadb mariadbd galera 2>/dev/null |
         sed -nE 's#^--[a-z_-]*(log|audit.file)[a-z_-]*=(/.+)/[^/]*$#\2#p' | while read -r directory; do
@@ -171,9 +171,9 @@ own_address() { # PEER_ADDRESS...
 # ---- the state file of the provider ------------------------------------------------------------------------------
 
 write_grastate() { # UUID SEQNO SAFE
-    local draft=$data_dir/grastate.dat.galera-swarm
-    printf '# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   %s\nsafe_to_bootstrap: %s\n' "$1" "$2" "$3" >"$draft" &&
-        chown mysql: "$draft" && sync "$draft" && mv -f "$draft" "$data_dir/grastate.dat" && sync "$data_dir"
+    local temp_file=$data_dir/grastate.dat.galera-swarm
+    printf '# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   %s\nsafe_to_bootstrap: %s\n' "$1" "$2" "$3" >"$temp_file" &&
+        chown mysql: "$temp_file" && sync "$temp_file" && mv -f "$temp_file" "$data_dir/grastate.dat" && sync "$data_dir"
 }
 
 # ---- its version -------------------------------------------------------------------------------------------------
@@ -186,16 +186,16 @@ server_version() { # 10.11.14
 # Was the data last used by a newer release series? Then not even its position may be recovered.
 is_newer_data() { # sets result to the version that last used it
     local own
-    own=$(server_line)
+    own=$(server_series)
     read_note "$keep_dir/server"
-    [[ $own != - && -z $(other_server) && $result =~ ^([0-9]+)\.([0-9]+)\. ]] && ((BASH_REMATCH[1] * 100 + BASH_REMATCH[2] > own))
+    [[ $own != - && -z $(foreign_flavor) && $result =~ ^([0-9]+)\.([0-9]+)\. ]] && ((BASH_REMATCH[1] * 100 + BASH_REMATCH[2] > own))
 }
 
 # ---- running -----------------------------------------------------------------------------------------------------
 
 # view_floor: this run of the server records only views with a higher seqno; -1 when it bootstraps.
 start_server() { # ADDRESS START_POSITION(- for none) OPTION...
-    local server address=$1 result demand file
+    local server address=$1 result tls_required file
     local -a options=("${@:3}")
     server=$(program mariadbd mysqld) || return 1
     if ! clear_transfer; then
@@ -206,11 +206,11 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     # shellcheck disable=SC2207 # one word or none from each
     options+=($(scheduler_option) $(read_only_option))
     while read -r file; do
-        take_tls_file "$file" # it may have been renewed while the member was parked
+        copy_tls_file "$file" # it may have been renewed while the member was parked
     done < <(tls_files)
-    secure_transport
-    [[ $demand == OFF ]] || options+=(--require-secure-transport=ON)
-    note "$run_dir/secure_transport" "$demand"
+    read_tls_requirement
+    [[ $tls_required == OFF ]] || options+=(--require-secure-transport=ON)
+    note "$run_dir/secure_transport" "$tls_required"
     rm -f "$run_dir"/{status,was_primary,sst_synced,newest_view,view_now,views,gives,lost,step_down,draining,tables,trusted}
     rm -f "$run_dir/serves" # the last poll was of the previous server
     ((view_floor < 0)) || note "$run_dir/newest_view" "$((view_floor + 1))"
@@ -259,10 +259,10 @@ avoid_damaged_gcache() { # after the server has exited
 }
 
 # Kills SST scripts, which outlive their server and would block the next SST.
-end_transfer() {
-    local -a begun=()
-    mapfile -t begun < <(grep -las wsrep_sst_ /proc/[0-9]*/cmdline | cut -d / -f 3 | with_descendants)
-    ((${#begun[@]} == 0)) || kill -KILL "${begun[@]}" 2>/dev/null
+kill_sst_scripts() {
+    local -a pids=()
+    mapfile -t pids < <(grep -las wsrep_sst_ /proc/[0-9]*/cmdline | cut -d / -f 3 | with_descendants)
+    ((${#pids[@]} == 0)) || kill -KILL "${pids[@]}" 2>/dev/null
     return 0
 }
 

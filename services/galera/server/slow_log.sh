@@ -3,14 +3,14 @@
 # Rotates the slow log, which the server cannot do. `galera-swarm logs --slow` reads these two files in the volume:
 #   slow-log         the path of the current file       slow-log.1   the previous file
 
-: "${slow_log_limit:=100000000}" "${slow_log_pace:=5}" # bytes, seconds
+: "${slow_log_limit:=100000000}" "${slow_log_interval:=5}" # bytes, seconds
 readonly without_quorum='SET SESSION wsrep_dirty_reads = ON'
 
-keep_slow_log() {
+slow_log_loop() {
     local file="" due=0 must_reopen=""
-    while pause "$slow_log_pace"; do
+    while pause "$slow_log_interval"; do
         if ((SECONDS >= due)) && [[ -e $run_dir/was_primary ]]; then
-            find_slow_log && due=$((SECONDS + 12 * slow_log_pace))
+            find_slow_log && due=$((SECONDS + 12 * slow_log_interval))
         fi
         if [[ -f $file && -s $file ]] && (($(stat -c %s "$file") > slow_log_limit)); then
             as_mysql mv -f "$file" "$keep_dir/slow-log.1" && must_reopen=yes

@@ -14,7 +14,7 @@ await_certificates() { # no server starts without them
     local file
     while read -r file; do
         (umask 077 && mkdir -p "$run_dir/tls") && chown mysql: "$run_dir/tls"
-        until take_tls_file "$file"; do
+        until copy_tls_file "$file"; do
             set_reason no-certificates "Waiting for certificates: $file is not in the volume at $tls_dir yet"
             pause 5
         done
@@ -22,12 +22,12 @@ await_certificates() { # no server starts without them
 }
 
 # Copies the file with its modification time, which is how a renewal is detected.
-take_tls_file() { # NAME
-    local draft=$run_dir/tls/new
-    { cp -p "$tls_dir/$1" "$draft" && chown mysql: "$draft" && mv -f "$draft" "$run_dir/tls/$1"; } 2>/dev/null
+copy_tls_file() { # NAME
+    local temp_file=$run_dir/tls/new
+    { cp -p "$tls_dir/$1" "$temp_file" && chown mysql: "$temp_file" && mv -f "$temp_file" "$run_dir/tls/$1"; } 2>/dev/null
 }
 
-is_another() { [[ $1 -nt $2 || ($1 -ot $2 && -e $1) ]]; } # FILE COPY: a clock may have been set back
+has_changed() { [[ $1 -nt $2 || ($1 -ot $2 && -e $1) ]]; } # FILE COPY: a clock may have been set back
 
 # Called periodically while the server runs; starts no process unless a file has changed. A failed reload is retried
 # at the next call.
@@ -35,12 +35,12 @@ renew_certificates() {
     local file client login output
     local -a renewed=()
     for file in "$run_dir"/tls/*.pem; do
-        ! is_another "$tls_dir/${file##*/}" "$file" || renewed+=("${file##*/}")
+        ! has_changed "$tls_dir/${file##*/}" "$file" || renewed+=("${file##*/}")
     done
     ((${#renewed[@]})) || return 0
     client=$(program mariadb mysql) && login=$(mktemp "$run_dir/login.XXXXXXXX") || return 1
     for file in "${renewed[@]}"; do
-        take_tls_file "$file"
+        copy_tls_file "$file"
     done
     client_config "$login" mysql "$secrets_dir/galera_monitor_password"
     # This reloads Galera's certificates too (sql_reload.cc). wsrep_dirty_reads allows the statement without quorum,
@@ -59,28 +59,28 @@ renew_certificates() {
 
 # Plain connections are refused only if two files agree: `clients`, written before the stack's own clients change, and
 # `demanded`, written after they have. So no client is locked out while TLS is being required, or made optional again.
-secure_transport() { # sets demand
+read_tls_requirement() { # sets demand
     local result
-    demand=OFF
+    tls_required=OFF
     [[ -n ${GALERA_TLS_CLIENTS-} && -e $tls_dir/demanded ]] || return 0
     read_note "$tls_dir/clients"
-    [[ $result != required ]] || demand=ON
+    [[ $result != required ]] || tls_required=ON
 }
 
 # require_secure_transport is dynamic, but only root may set it.
-demand_tls() { # called periodically; starts no process unless the setting has changed
-    local result demand client login output
-    secure_transport
+apply_tls_requirement() { # called periodically; starts no process unless the setting has changed
+    local result tls_required client login output
+    read_tls_requirement
     read_note "$run_dir/secure_transport" OFF
-    [[ $result != "$demand" ]] || return 0
+    [[ $result != "$tls_required" ]] || return 0
     client=$(program mariadb mysql) && login=$(mktemp "$run_dir/login.XXXXXXXX") || return 1
     client_config "$login" root "$secrets_dir/galera_root_password"
     if output=$(as_mysql timeout 4 "$client" --defaults-file="$login" --connect-timeout=2 \
-        -e "SET GLOBAL require_secure_transport = $demand" 2>&1); then
-        note "$run_dir/secure_transport" "$demand"
-        say "$([[ $demand == ON ]] && printf 'Refusing clients without TLS' || printf 'Accepting clients without TLS')"
+        -e "SET GLOBAL require_secure_transport = $tls_required" 2>&1); then
+        note "$run_dir/secure_transport" "$tls_required"
+        say "$([[ $tls_required == ON ]] && printf 'Refusing clients without TLS' || printf 'Accepting clients without TLS')"
     else
-        say "Cannot set require_secure_transport = $demand yet: ${output//$'\n'/; }"
+        say "Cannot set require_secure_transport = $tls_required yet: ${output//$'\n'/; }"
     fi
     rm -f "$login"
 }

@@ -9,25 +9,25 @@
 #
 # $run_dir/tables has the state for a rolling upgrade:  fit, behind, or failed TRIES REASON
 
-readonly unfinished=galera_swarm_upgrade # in the database mysql
+readonly upgrade_marker_table=galera_swarm_upgrade # in the database mysql
 
-tables_line() { # the release series that last created or checked the system tables
+system_tables_series() { # the release series that last created or checked the system tables
     local version
     version=$(od -An -tu4 -j51 -N4 "$data_dir/mysql/global_priv.frm" 2>/dev/null) && printf '%d' "$((version / 100))"
 }
 
-tables_fit() {
-    [[ ! -e $data_dir/mysql/$unfinished.frm && $(tables_line) == "$(server_line)" ]]
+are_tables_current() {
+    [[ ! -e $data_dir/mysql/$upgrade_marker_table.frm && $(system_tables_series) == "$(server_series)" ]]
 }
 
 # Called as soon as the data is present, before the server reports Synced.
-see_tables() {
+check_system_tables() {
     [[ ! -e $run_dir/tables ]] || return 0
-    if tables_fit; then note "$run_dir/tables" fit; else note "$run_dir/tables" behind; fi
+    if are_tables_current; then note "$run_dir/tables" fit; else note "$run_dir/tables" behind; fi
 }
 
 # This file makes the health check pass, and Swarm continue with the next member.
-note_synced() {
+record_synced() {
     local result
     read_note "$run_dir/tables" fit
     [[ $result != fit ]] || note "$run_dir/once_synced" yes
@@ -35,16 +35,16 @@ note_synced() {
 
 # Runs in the background until the upgrade is done or the server exits. A member that becomes Primary again (after
 # donating or losing quorum) starts another run. The lock keeps two runs from dropping each other's account.
-renew_tables() {
-    local result tries=0 turn
-    exec {turn}>"$run_dir/upgrade.lock" && take_lock "$turn"
-    see_tables
+upgrade_tables_until_done() {
+    local result tries=0 lock
+    exec {lock}>"$run_dir/upgrade.lock" && take_lock "$lock"
+    check_system_tables
     while read_note "$run_dir/tables" && [[ $result != fit ]] && kill -0 "$server_pid" 2>/dev/null; do
         if upgrade_tables; then
             say "The system tables are upgraded to $(noted "$run_dir/server")"
             note "$run_dir/tables" fit
             read_note "$run_dir/status"
-            [[ $result != "synced yes "* ]] || note_synced
+            [[ $result != "synced yes "* ]] || record_synced
             return
         fi
         report upgrade-failed "Cannot upgrade the system tables: $failure"
@@ -79,8 +79,8 @@ report_phases() { # (the output of mariadb-upgrade on stdin)
 
 # mariadb-upgrade has an account of its own: it cannot pass on a password with quotes, as root's may be.
 begin_upgrade() {
-    locally <<-SQL
-		CREATE TABLE IF NOT EXISTS mysql.$unfinished (i INT PRIMARY KEY) ENGINE = InnoDB
+    run_unreplicated <<-SQL
+		CREATE TABLE IF NOT EXISTS mysql.$upgrade_marker_table (i INT PRIMARY KEY) ENGINE = InnoDB
 		    COMMENT = 'galera-swarm: an upgrade of this database is under way';
 		CREATE OR REPLACE USER galera_swarm_upgrade@localhost IDENTIFIED BY '$password';
 		GRANT ALL PRIVILEGES ON *.* TO galera_swarm_upgrade@localhost WITH GRANT OPTION;
@@ -89,14 +89,14 @@ begin_upgrade() {
 
 # Only a full check reliably stamps a table with this release.
 end_upgrade() {
-    locally <<-SQL
+    run_unreplicated <<-SQL
 		CHECK TABLE mysql.global_priv;
 		DROP USER galera_swarm_upgrade@localhost;
-		DROP TABLE mysql.$unfinished;
+		DROP TABLE mysql.$upgrade_marker_table;
 	SQL
 }
 
-locally() { # runs the statements on stdin as root, without replicating them
+run_unreplicated() { # runs the statements on stdin as root, without replicating them
     client_config "$run_dir/login" root "$secrets_dir/galera_root_password" &&
         { printf 'SET SESSION wsrep_on = OFF, sql_log_bin = OFF, slow_query_log = OFF;\n' && cat; } |
         as_mysql "$client" --defaults-file="$run_dir/login"

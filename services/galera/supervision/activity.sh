@@ -4,26 +4,26 @@
 # and disk counters, and if not, what it waits for. examine_stall keeps the counters. In doubt, the server is working.
 
 : "${proc_dir:=/proc}" "${block_dir:=/sys/block}"
-readonly only_reads='^([ (]|\\[NT])*(SELECT|SHOW|WITH)' # in upper case; the client prints a newline as \n
-readonly changes_schema='^([ ]|\\[NT]|/\*.*\*/)*(ALTER|CREATE|DROP|OPTIMIZE|REPAIR|TRUNCATE)'
+readonly read_statement='^([ (]|\\[NT])*(SELECT|SHOW|WITH)' # in upper case; the client prints a newline as \n
+readonly ddl_statement='^([ ]|\\[NT]|/\*.*\*/)*(ALTER|CREATE|DROP|OPTIMIZE|REPAIR|TRUNCATE)'
 
-sample_work() { # 0 if the server worked on a transaction since the last sample, 2 if unknown; sets cause
-    local result thread working="" on_disk="" alters=""
+sample_activity() { # 0 if the server worked on a transaction since the last sample, 2 if unknown; sets cause
+    local result thread working="" waits_for_disk="" runs_ddl=""
     read_note "$run_dir/server_pid"
     local tasks=$proc_dir/$result/task
     find_threads || return 2
     [[ $cause != disk-full ]] || return 1
-    if [[ $cause == stalled && -z $alters ]] && is_out_of_space; then
+    if [[ $cause == stalled && -z $runs_ddl ]] && is_out_of_space; then
         [[ -z ${ahead-} ]] || cause=disk-full # until a peer is known to be ahead, there may be nothing to apply
         return 1
     fi
     [[ -n $threads ]] || threads=$(cd "$tasks" 2>/dev/null && echo *)
     for thread in $threads; do
-        ! thread_works "$thread" || working=yes
+        ! is_thread_active "$thread" || working=yes
     done
-    ! disk_works || [[ $cause == stalled-lock || -n $desynced ]] || working=yes # otherwise a dump or backup is reading
+    ! is_disk_active || [[ $cause == stalled-lock || -n $desynced ]] || working=yes # otherwise a dump or backup is reading
     [[ -n $working ]] && return
-    [[ -z $on_disk ]] || cause=stalled-disk
+    [[ -z $waits_for_disk ]] || cause=stalled-disk
     return 1
 }
 
@@ -33,10 +33,10 @@ is_out_of_space() { [[ -n $(room_left 1024) ]]; }
 
 # Finds the appliers and the sessions that may block them: DDL and large commits run in the client's thread. Readers
 # are skipped, or they would hide a stall. The first statement needs no temporary file, so it works on a full disk.
-# Sets alters, a local of sample_work, if DDL is running. Also sets these locals of examine_stall (stall.sh):
+# Sets alters, a local of sample_activity, if DDL is running. Also sets these locals of examine_stall (stall.sh):
 #   cause      what the server seems to wait for: disk-full, stalled-lock, or stalled if that is unknown
 #   threads    the kernel's ids of those threads, if the server reports them; if empty, all threads are sampled
-#   now        the seqno of the last commit, which stands_still compares with position, the seqno at the start
+#   now        the seqno of the last commit, which is_position_unchanged compares with position, the seqno at the start
 #   desynced   not empty if wsrep_local_state is 2 (Donor/Desynced), as during a backup or an SST
 #   waiting    the length of the receive queue
 #   commits    not empty if a client's write is under way, and does not wait for a table's lock
@@ -44,47 +44,47 @@ is_out_of_space() { [[ -n $(room_left 1024) ]]; }
 # While flow is mute, the status is not queried, so now, desynced and waiting keep their values.
 find_threads() { # 1 if the server was too slow
     local id user command seconds state statement answered=""
-    local asked="SHOW PROCESSLIST; SELECT 'thread', CONCAT(id, ':', tid) FROM information_schema.processlist"
+    local query="SHOW PROCESSLIST; SELECT 'thread', CONCAT(id, ':', tid) FROM information_schema.processlist"
     local -A counts=()
-    cause=stalled threads="" commits="" since_dump=$((${since_dump:-0} + 1))
-    [[ $flow == mute ]] || asked+="; SHOW GLOBAL STATUS
+    cause=stalled threads="" has_commits="" since_dump=$((${since_dump:-0} + 1))
+    [[ $flow == mute ]] || query+="; SHOW GLOBAL STATUS
         WHERE Variable_name IN ('wsrep_last_committed', 'wsrep_local_state', 'wsrep_local_recv_queue')"
     while IFS=$'\x1f' read -r id user _ _ command seconds state statement _; do
         case $id in
         thread) [[ -z ${counts[${user%:*}]-} ]] || threads+=" ${user#*:}" ;;
-        wsrep_last_committed) now=$user answered=yes ;;
+        wsrep_last_committed) sampled_seqno=$user answered=yes ;;
         wsrep_local_state) desynced=${user//[!2]/} ;;
-        wsrep_local_recv_queue) waiting=$user ;;
+        wsrep_local_recv_queue) queue_length=$user ;;
         esac
         [[ $id =~ ^[0-9]+$ ]] || continue
         [[ $statement != 'SELECT /*!40001 SQL_NO_CACHE */'* ]] || since_dump=0
         if [[ $user != 'system user' && $command != Killed && $state != Roll* ]]; then
-            [[ $command != Sleep && $seconds != 0 && ! ${statement^^} =~ $only_reads ]] || continue
+            [[ $command != Sleep && $seconds != 0 && ! ${statement^^} =~ $read_statement ]] || continue
         fi
         counts[$id]=yes
         if [[ $user != @(system user|galera_swarm_agent) && $command == @(Query|Execute|Killed) ]]; then
-            [[ $state == @(Waiting for *lock|Waiting for *flush|User *) ]] || commits=yes
+            [[ $state == @(Waiting for *lock|Waiting for *flush|User *) ]] || has_commits=yes
         fi
-        [[ $state == Waiting* || ! ${statement^^} =~ $changes_schema ]] || alters=yes
+        [[ $state == Waiting* || ! ${statement^^} =~ $ddl_statement ]] || runs_ddl=yes
         case $user:$state in
         *'free space'* | *'disk space'*) cause=disk-full ;;
         'system user:Waiting for '*lock | 'system user:Waiting '*isolation | 'system user:Waiting '*flush)
             [[ $cause == disk-full ]] || cause=stalled-lock
             ;;
         esac
-    done < <(as_supervisor "$asked" | tr '\t' '\037')
-    [[ -z $alters ]] || threads="" cause=${cause%-lock} # DDL uses helper threads (full-text index): count all
+    done < <(as_supervisor "$query" | tr '\t' '\037')
+    [[ -z $runs_ddl ]] || threads="" cause=${cause%-lock} # DDL uses helper threads (full-text index): count all
     [[ -n $answered || $flow == mute ]]
 }
 
 # An idle thread wakes about once a second, for microseconds. A thread starved of CPU is runnable in every sample.
-thread_works() { # ID; sets on_disk if it waits for the disk
-    local line nanoseconds switches state before=${ran[$1]-} earlier=${switched[$1]-0} runnable=${was_runnable[$1]-}
+is_thread_active() { # ID; sets waits_for_disk if it waits for the disk
+    local line nanoseconds switches state before=${cpu_time_of[$1]-} earlier=${switches_of[$1]-0} runnable=${was_runnable[$1]-}
     { IFS= read -r line <"$tasks/$1/stat"; } 2>/dev/null || return 1
     { read -r nanoseconds _ switches <"$tasks/$1/schedstat"; } 2>/dev/null || return 0 # this kernel has no schedstat
     line=${line##*) } state=${line%% *}
-    ran[$1]=$nanoseconds switched[$1]=$switches was_runnable[$1]=${state//[!R]/}
-    [[ $state != D ]] || on_disk=yes
+    cpu_time_of[$1]=$nanoseconds switches_of[$1]=$switches was_runnable[$1]=${state//[!R]/}
+    [[ $state != D ]] || waits_for_disk=yes
     [[ -n $before ]] || return 1
     ((nanoseconds - before >= 5000000 || switches - earlier >= 20)) || [[ $runnable$state == RR ]] ||
         { [[ $state == D ]] && ((switches > earlier)); }
@@ -92,14 +92,14 @@ thread_works() { # ID; sets on_disk if it waits for the disk
 
 # A busy disk that completes requests is slow, not dead. Btrfs has no real device number, so the name is matched too.
 # On LUKS or LVM, the mount shows the mapper's name, and the counters the kernel's (dm-0).
-disk_works() {
+is_disk_active() {
     local before=$disk_before busy
     read -r disk_before busy < <(awk -v at="$data_dir" -v block="$block_dir" '
         NR == FNR { if ($5 == at) { number = $3; name = $(NF - 1); sub(/.*\//, "", name) }; next }
         { alias = $3 }
         alias ~ /^dm-/ { file = block "/" alias "/dm/name"; getline alias <file; close(file) }
         $1 ":" $2 == number || $3 == name || alias == name { print $4 "+" $8, $12 }' "$proc_dir/self/mountinfo" "$proc_dir/diskstats" 2>/dev/null)
-    [[ $disk_before != "$before" && (${busy:-0} != 0 || -n $on_disk) ]]
+    [[ $disk_before != "$before" && (${busy:-0} != 0 || -n $waits_for_disk) ]]
 }
 
 as_supervisor() { # STATEMENTS [SECONDS]; runs them as the account that can see and kill every session

@@ -9,11 +9,11 @@
 # These functions share the locals of examine_stall (stall.sh), and keep there:
 #   was_writer   not empty if this member was the writer when it stopped; one that is locked must not become it
 #   since_dump   the samples since a dump's query was last seen
-#   lock_turns   the samples for which the lock has been tolerated
+#   lock_samples   the samples for which the lock has been tolerated
 #   deserted     the consecutive queries of the peers that found none that applies transactions
-#   has_cut      not empty once the sessions were closed at a limit
+#   has_killed_sessions      not empty once the sessions were closed at a limit
 
-readonly most_queued_behind_lock=1000000
+readonly max_queued_behind_lock=1000000
 # Galera's gcs.fc_limit while a lock is held. It is higher than the limit above, which must be reached first.
 # The agents recognise such a member by this value (services/agent_common/locks.py).
 readonly relaxed_flow_limit=2000001
@@ -21,16 +21,16 @@ readonly relaxed_flow_limit=2000001
 # Decides about a stall that may be a client's lock. Returns 1 if the usual steps against a stall apply.
 tolerate_lock() {
     local limit
-    [[ -z $has_cut ]] && is_clients_lock || return 1
+    [[ -z $has_killed_sessions ]] && is_clients_lock || return 1
     [[ $cause == stalled-lock ]] || cause=paused
     find_exceeded_limit
     if [[ -n $limit ]]; then
-        has_cut=yes
-        end_lock_holders "because $limit"
+        has_killed_sessions=yes
+        kill_lock_holders "because $limit"
         return 0
     fi
     [[ -e $run_dir/locked ]] || printf %s "$was_writer" >"$run_dir/locked"
-    note_stall 404 tolerated
+    record_stall 404 tolerated
     # If the lock turns out to be something else, the usual steps start from the first.
     [[ $flow == pausing ]] || idle=$samples_to_leave_pool
 }
@@ -41,7 +41,7 @@ is_clients_lock() {
         [[ $flow != pausing ]] || ((idle < samples_to_end_sessions)) || return 1
         # A holder of a write lock that commits waits for the applier, which waits for the lock. The server does not
         # show who holds a lock, so any waiting commit may be that deadlock, unless a dump explains the lock.
-        [[ -z $commits ]] || ((since_dump < samples_behind_lock))
+        [[ -z $has_commits ]] || ((since_dump < samples_behind_lock))
     else
         # FLUSH TABLES WITH READ LOCK or BACKUP STAGE. Writes must not wait for our own backups and transfers.
         [[ -n $desynced && $flow != pausing && $cause != disk-full && ! -e $drain_file ]] &&
@@ -54,22 +54,22 @@ is_clients_lock() {
 # without the peers. They are queried only every few seconds, since that starts processes on each of them.
 find_exceeded_limit() { # sets limit to its description, or to nothing
     limit=""
-    if [[ -z $was_writer ]] && ((lock_turns++ % 5 == 0)); then
-        hear_peers
-        if ((able)); then deserted=0; else ((++deserted)); fi
+    if [[ -z $was_writer ]] && ((lock_samples++ % 5 == 0)); then
+        survey_peers
+        if ((applying)); then rounds_without_applier=0; else ((++rounds_without_applier)); fi
     fi
-    if ((waiting > most_queued_behind_lock)); then
-        limit="over $most_queued_behind_lock transactions were queued"
+    if ((queue_length > max_queued_behind_lock)); then
+        limit="over $max_queued_behind_lock transactions were queued"
     elif [[ -n $(room_left) ]]; then
         limit="less than 64 MiB were free on its disk"
-    elif ((deserted >= 4)); then
+    elif ((rounds_without_applier >= 4)); then
         limit="no other member applied transactions"
     fi
 }
 
 # The server does not show who holds the lock. Closing all sessions costs less than the restart that would follow.
-end_lock_holders() { # [REASON]
-    note_incident "Closed this member's client sessions ${1:-to unblock the cluster}"
+kill_lock_holders() { # [REASON]
+    record_incident "Closed this member's client sessions ${1:-to unblock the cluster}"
     as_supervisor "$(as_supervisor 'SHOW PROCESSLIST' |
         awk -F '\t' '$2 !~ /^(system user|event_scheduler|galera_swarm_monitor)$/ { print "KILL CONNECTION " $1 ";" }') DO 0"
 }

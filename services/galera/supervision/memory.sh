@@ -25,7 +25,7 @@ readonly own_accounts="'system user', 'event_scheduler', 'unauthenticated user',
 #   size              the server's own memory, without the page cache
 #   guard_pid, guard_in, guard_out    the SQL client and its pipes
 #   guard_thread, guard_checked       the server's thread for that client, and the time of the last statement
-#   faults_before, size_before, size_peak    the baseline (follow_growth)
+#   faults_before, size_before, size_peak    the baseline (track_memory_growth)
 guard_memory() {
     local LC_ALL=C result spare reserve size examined=$memory_step milliseconds delay
     local guard_pid="" guard_in guard_out guard_thread="" guard_checked=-5 size_before="" size_peak
@@ -44,11 +44,11 @@ guard_memory() {
             : >"$memory_short_file"
         fi
         if ((spare < 0 && spare <= examined - memory_step)); then
-            if end_largest_sessions; then examined=$spare; else pause 0.2; fi
+            if kill_largest_sessions; then examined=$spare; else pause 0.2; fi
         elif ((spare > examined)); then
             examined=$spare
         fi
-        if ((spare < memory_near)); then follow_growth; elif ((spare > 2 * memory_near)); then close_guard_session; fi
+        if ((spare < memory_near)); then track_memory_growth; elif ((spare > 2 * memory_near)); then close_guard_session; fi
         milliseconds=$((spare >> 11)) # until it could be used up at 2 GiB/s
         milliseconds=$((milliseconds < 25 ? 25 : milliseconds > 999 ? 999 : milliseconds))
         printf -v delay '0.%03d' "$milliseconds"
@@ -58,13 +58,13 @@ guard_memory() {
 }
 
 # The kernel or the service galera-swarm-priority may kill the server. The container then stays, to keep the report.
-note_killed_for_memory() { # after the server has exited
+record_memory_kill() { # after the server has exited
     [[ $server_status == 137 && -s $memory_short_file && ! -e $run_dir/step_down ]] || return 0
-    note_memory_incident memory-killed "The server was killed while memory was short, and restarted"
+    record_memory_incident memory-killed "The server was killed while memory was short, and restarted"
     : >"$run_dir/step_down"
 }
 
-note_memory_incident() { # CODE TEXT
+record_memory_incident() { # CODE TEXT
     local text
     TZ=UTC printf -v text '%(%F %T)T UTC: %s' -1 "$2"
     note "$run_dir/incident" "$text [v1 $1]"
@@ -114,17 +114,17 @@ readonly counted_memory='(SELECT SUM(memory_used) DIV 1024 FROM information_sche
 # kernel counts the page faults of each thread. So growth that neither the buffer pool nor the server's counts explain is
 # divided among the threads by their faults since a baseline. The baseline is renewed when the server has shrunk, and
 # every five seconds unless memory is short. That also keeps the guard's session open.
-follow_growth() {
+track_memory_growth() {
     local thread
     local -A faults=()
     if [[ -n $size_before ]] && ((size > size_peak - reserve / 2)); then
         ((size < size_peak)) || size_peak=$size
         ((SECONDS - guard_checked >= 5)) || return 0
-        ((spare >= 0)) || { ask_guard_session 'DO 0'; return; }
+        ((spare >= 0)) || { query_guard_session 'DO 0'; return; }
     elif [[ -z $guard_pid ]] && ((SECONDS - guard_checked < 5)); then # the login has just failed
         return
     fi
-    ask_guard_session "SET @free_pool = $free_pool, @counted = $counted_memory" && read_server_size || return
+    query_guard_session "SET @free_pool = $free_pool, @counted = $counted_memory" && read_server_size || return
     read_faults
     faults_before=()
     for thread in "${!faults[@]}"; do faults_before[$thread]=${faults[$thread]}; done
@@ -174,10 +174,10 @@ read_growth_by_thread() { # sets result to an SQL expression for a row of the pr
 # - our own accounts, and the sessions that send the binary log to replicas;
 # - a replicated schema change, which the server refuses to kill (error 1095).
 # For two seconds, the memory of sessions that were just ended counts as free. A longer rollback must not protect others.
-end_largest_sessions() { # 1 if the server did not answer
+kill_largest_sessions() { # 1 if the server did not answer
     local result
     read_growth_by_thread
-    ask_guard_session "BEGIN NOT ATOMIC
+    query_guard_session "BEGIN NOT ATOMIC
         DECLARE freed, refused BIGINT DEFAULT 0;
         DECLARE pool_growth BIGINT DEFAULT GREATEST(0, COALESCE(@free_pool - $free_pool, 0));
         DECLARE counted_growth BIGINT DEFAULT GREATEST(0, COALESCE($counted_memory - @counted, 0));
@@ -203,15 +203,15 @@ end_largest_sessions() { # 1 if the server did not answer
     END" || return 1
     [[ $result == *$'ended\t'* ]] || return 0
     size_before="" # the server reuses their threads
-    note_ended_sessions <<<"$result"
+    record_killed_sessions <<<"$result"
 }
 
 # Names the account that held most, for `status` and for the alert SessionsEndedForMemory.
-note_ended_sessions() { # (ended SIZE ACCOUNT on stdin)
-    local word size account largest="" text
+record_killed_sessions() { # (ended SIZE ACCOUNT on stdin)
+    local tag size account largest="" text
     local -A held=() count=()
-    while IFS=$'\t' read -r word size account; do
-        [[ $word == ended ]] || continue
+    while IFS=$'\t' read -r tag size account; do
+        [[ $tag == ended ]] || continue
         account=:$account # the anonymous account has an empty name
         held[$account]=$((${held[$account]:-0} + size)) count[$account]=$((${count[$account]:-0} + 1))
         [[ -n $largest && ${held[$largest]} -ge ${held[$account]} ]] || largest=$account
@@ -220,13 +220,13 @@ note_ended_sessions() { # (ended SIZE ACCOUNT on stdin)
     text+=" that had allocated about $((${held[$largest]} >> 10)) MiB"
     ((${#held[@]} == 1)) || text+=", and sessions of $((${#held[@]} - 1)) other account(s)"
     note "$run_dir/ended_for_memory" "$EPOCHSECONDS ${largest#:}"
-    note_memory_incident memory-short "$text"
+    record_memory_incident memory-short "$text"
 }
 
 # ---- the guard's own session ------------------------------------------------------------------------------------------------
 
 # The session stays open, because a login takes too long, and the server may be full of clients by then.
-ask_guard_session() { # STATEMENT; sets result to its output
+query_guard_session() { # STATEMENT; sets result to its output
     local line
     guard_checked=$SECONDS
     [[ -n $guard_pid ]] || open_guard_session || { result="" && return 1; }
@@ -242,12 +242,12 @@ ask_guard_session() { # STATEMENT; sets result to its output
 
 open_guard_session() {
     local client login=$run_dir/memory.cnf pipe=$run_dir/memory.in
-    client=$(program mariadb mysql) && rm -f "$pipe" && mkfifo "$pipe" && log_in_to_end "$login" || return 1
+    client=$(program mariadb mysql) && rm -f "$pipe" && mkfifo "$pipe" && write_kill_login "$login" || return 1
     exec {guard_out}< <(become_mysql "$client" --defaults-file="$login" --unbuffered --raw --delimiter=// -NB <"$pipe" 2>&1)
     guard_pid=$!
     exec {guard_in}>"$pipe"
     # The user's global settings must not change the statements or their results.
-    ask_guard_session "SET NAMES utf8mb4, sql_mode = '', autocommit = 1, wsrep_sync_wait = 0, wsrep_dirty_reads = ON,
+    query_guard_session "SET NAMES utf8mb4, sql_mode = '', autocommit = 1, wsrep_sync_wait = 0, wsrep_dirty_reads = ON,
             sql_select_limit = 100000, sql_big_selects = ON, max_statement_time = 0, wait_timeout = 60 //
         SELECT tid FROM information_schema.processlist
             WHERE id = CONNECTION_ID() AND @@thread_handling = 'one-thread-per-connection'" || return 1

@@ -14,7 +14,7 @@
 # shellcheck source=services/galera/supervision/locks.sh
 . "${BASH_SOURCE[0]%/*}/locks.sh"
 
-: "${stall_pace:=0.6}"
+: "${stall_interval:=0.6}"
 # Thresholds in consecutive idle samples. They are counted, not timed, so that a busy or frozen machine stretches
 # them.
 readonly samples_to_leave_pool=$((2 + ${GALERA_EXTRA_STALL_SAMPLES:-0}))
@@ -24,39 +24,39 @@ readonly samples_while_harmless=25 samples_behind_lock=90
 
 # ---- at each poll; starts no process while transactions are applied or none arrive ------------------------------------------
 
-note_progress() { # removes its values from the array `is`; keeps position and suspected for the next call
-    local result before=${position:--} flow=free backlog=- waited=${suspected-}
+record_progress() { # removes its values from the array `is`; keeps position and suspected for the next call
+    local result before=${position:--} flow=free backlog=- was_suspected=${suspected-}
     position=$before
-    if [[ ${is[wsrep_last_committed]-} =~ ^[0-9]+$ ]]; then
-        position=${is[wsrep_last_committed]}
+    if [[ ${server_vars[wsrep_last_committed]-} =~ ^[0-9]+$ ]]; then
+        position=${server_vars[wsrep_last_committed]}
         # Grows with each transaction that is not applied, but also with a few messages that are no transactions.
-        backlog=$((${is[wsrep_received]:-0} + ${is[wsrep_replicated]:-0} + ${is[wsrep_local_recv_queue]:-0} - position))
-        [[ ${is[wsrep_flow_control_active]-} != true ]] || flow=paused
-        [[ ${is[wsrep_flow_control_requested]-} != true ]] || flow=pausing
-    elif ((${#is[@]} == 0)) || [[ "${!is[*]}" == 'ERROR 1040'* ]]; then # no answer, or no free connection
+        backlog=$((${server_vars[wsrep_received]:-0} + ${server_vars[wsrep_replicated]:-0} + ${server_vars[wsrep_local_recv_queue]:-0} - position))
+        [[ ${server_vars[wsrep_flow_control_active]-} != true ]] || flow=paused
+        [[ ${server_vars[wsrep_flow_control_requested]-} != true ]] || flow=pausing
+    elif ((${#server_vars[@]} == 0)) || [[ "${!server_vars[*]}" == 'ERROR 1040'* ]]; then # no answer, or no free connection
         flow=mute
     else
         return 0
     fi
     [[ $position == "$before" || ! -e $run_dir/stalled ]] || rm -f "$run_dir/stalled"
-    if [[ -e $run_dir/relaxed && $flow != mute ]] && ((${is[wsrep_local_recv_queue]:-0} < 10)) && ! is_at_work "${examiner-}" &&
-        [[ $position != "$before" || -z $waited ]]; then
+    if [[ -e $run_dir/relaxed && $flow != mute ]] && ((${server_vars[wsrep_local_recv_queue]:-0} < 10)) && ! is_job_running "${examiner_pid-}" &&
+        [[ $position != "$before" || -z $was_suspected ]]; then
         restore_flow_control &
-        examiner=$!
+        examiner_pid=$!
     fi
-    unset 'is[wsrep_'{last_committed,received,replicated,local_recv_queue,flow_control_active,flow_control_requested}']'
+    unset 'server_vars[wsrep_'{last_committed,received,replicated,local_recv_queue,flow_control_active,flow_control_requested}']'
     printf '%s %s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$position" "$flow" "$backlog" 1<>"$run_dir/progress"
     read_note "$run_dir/in_step"
     suspected=""
     [[ $backlog == "$result" && $flow != pausing ]] || suspected=yes
-    [[ $position == "$before" && -n $suspected && (-n $waited || $flow == mute) ]] || return 0
-    ! is_at_work "${examiner-}" || return 0
+    [[ $position == "$before" && -n $suspected && (-n $was_suspected || $flow == mute) ]] || return 0
+    ! is_job_running "${examiner_pid-}" || return 0
     examine_stall "$position" &
-    examiner=$!
+    examiner_pid=$!
 }
 
 # Galera counts a transaction only once it is in the gcache, so a member that cannot store it shows no backlog.
-doubt_backlog() { ! is_out_of_space || rm -f "$run_dir/in_step"; }
+reset_backlog_if_full() { ! is_out_of_space || rm -f "$run_dir/in_step"; }
 
 # ---- only while the position stands still -----------------------------------------------------------------------------------
 
@@ -68,65 +68,65 @@ doubt_backlog() { ! is_out_of_space || rm -f "$run_dir/in_step"; }
 #   desynced   not empty while the server is Donor/Desynced; find_threads sets it too
 # The argument `now` of take_lock is unrelated: it means "do not wait".
 examine_stall() { # POSITION
-    local lock at flow backlog idle=0 cause="" status="" disk_before="" threads="" position=$1 now=$1 desynced=""
-    local ahead="" able=0 paused=0 leaving=0 heard=0 peers=0
-    local commits="" waiting=0 since_dump=$samples_behind_lock lock_turns=0 deserted=0 has_cut=""
+    local lock polled_seqno flow backlog idle=0 cause="" status="" disk_before="" threads="" position=$1 sampled_seqno=$1 desynced=""
+    local ahead="" applying=0 paused=0 leaving=0 responding=0 peers=0
+    local has_commits="" queue_length=0 since_dump=$samples_behind_lock lock_samples=0 rounds_without_applier=0 has_killed_sessions=""
     local was_writer=""
     [[ ! -e $claim_file ]] || was_writer=yes
-    local -A ran=() switched=() was_runnable=()
-    exec {lock}>"$run_dir/stall.lock" && take_lock "$lock" now && stands_still || return 0
+    local -A cpu_time_of=() switches_of=() was_runnable=()
+    exec {lock}>"$run_dir/stall.lock" && take_lock "$lock" now && is_position_unchanged || return 0
     [[ $flow != mute ]] || pauses_all_others || { pause 1 && return; }
-    sample_work # the baseline for the next sample
+    sample_activity # the baseline for the next sample
     relax_flow_control
-    while pause "$stall_pace" && stands_still; do
-        sample_work
+    while pause "$stall_interval" && is_position_unchanged; do
+        sample_activity
         case $? in
         0) idle=0 ;;
         1) if [[ $flow == mute ]]; then ((idle += 2)); else ((++idle)); fi ;; # the timeout already took seconds
         *) continue ;;
         esac
-        stands_still || break
+        is_position_unchanged || break
         relax_flow_control
         if ((idle)); then
-            judge_stall || break
+            handle_stall || break
         else
-            end_stall
+            clear_stall
             [[ $flow != mute ]] || break # its position is unknown, so nothing else would end the loop
         fi
     done
-    end_stall
+    clear_stall
 }
 
 # The latest poll must be less than 6 s old, and neither it (at) nor the latest sample (now) may show another seqno.
-stands_still() { read_progress 6000000 && [[ $at == "$position" && $now == "$position" ]] && runs_in_component; }
+is_position_unchanged() { read_progress 6000000 && [[ $polled_seqno == "$position" && $sampled_seqno == "$position" ]] && is_in_primary_component; }
 
-runs_in_component() {
+is_in_primary_component() {
     local result
     read_phase
     [[ $result == primary || ($result == joining && -e $run_dir/was_primary) ]]
 }
 
-judge_stall() { # 1 when there is nothing more to examine
+handle_stall() { # 1 when there is nothing more to examine
     local was_behind=$ahead # known before this sample read the position; a peer queried later may just be faster
     if [[ $flow == mute ]]; then
-        pauses_all_others && relieve_cluster
+        pauses_all_others && unblock_cluster
         return
     fi
-    [[ -n $ahead ]] || hear_peers
+    [[ -n $ahead ]] || survey_peers
     if [[ -z $ahead && $flow != pausing && $cause != disk-full ]]; then
-        ((heard < peers)) || note "$run_dir/in_step" "$backlog"
+        ((responding < peers)) || note "$run_dir/in_step" "$backlog"
         return 1
     fi
     ((idle >= samples_to_leave_pool)) || return 0
     if [[ -z $was_behind ]]; then
-        [[ $cause != disk-full ]] || note_stall 200 # its rows are as recent as any peer's
+        [[ $cause != disk-full ]] || record_stall 200 # its rows are as recent as any peer's
     elif tolerate_lock; then
         return 0
     elif [[ -n $desynced && $flow != pausing ]]; then # backup or SST: it pauses no peer, so sessions stay
         [[ $cause == disk-full ]] || cause=paused
-        note_stall 404
+        record_stall 404
     else
-        relieve_cluster
+        unblock_cluster
     fi
 }
 
@@ -134,38 +134,38 @@ judge_stall() { # 1 when there is nothing more to examine
 # be the cause. Otherwise it is left alone: a server that is merely full needs its one spare connection for an
 # administrator.
 pauses_all_others() {
-    hear_peers
+    survey_peers
     ((peers && paused == peers))
 }
 
 # Escalates step by step, and only as far as the peers need. Only a full disk is certain from the start.
-relieve_cluster() { # 1 when the server was killed
+unblock_cluster() { # 1 when the server was killed
     local grace=$samples_while_harmless
     [[ $cause != stalled-lock ]] || grace=$samples_behind_lock
     [[ $flow != @(pausing|mute) ]] || grace=0
-    if [[ $cause == disk-full ]] || ((idle >= samples_to_restart)); then note_stall 503; else note_stall 404; fi
+    if [[ $cause == disk-full ]] || ((idle >= samples_to_restart)); then record_stall 503; else record_stall 404; fi
     if [[ $cause == disk-full ]] || ((idle >= grace + samples_to_restart)); then
-        ! leave_stalled
+        ! restart_stalled_server
     elif [[ $cause == stalled-lock ]] && ((idle >= grace + samples_to_end_sessions)); then
-        end_lock_holders || :
+        kill_lock_holders || :
     fi
 }
 
-hear_peers() { # sets the counts peers, heard, able (not stalled), paused and leaving, and ahead to a peer's name
-    local result line answers view_uuid view_seqno view_members ask_limit=$((2 + extra_seconds))
-    answers=$(ask_all | in_one_view | grep -F ' phase=primary ')
+survey_peers() { # sets the counts peers, heard, able (not stalled), paused and leaving, and ahead to a peer's name
+    local result line answers view_uuid view_seqno view_members peer_timeout=$((2 + extra_seconds))
+    answers=$(query_all_peers | sharing_our_view | grep -F ' phase=primary ')
     read_newest_view <<<"$answers"
     result=${view_members//[!,]/}
-    peers=${#result} heard=0 able=0 paused=0 leaving=0 ahead=""
+    peers=${#result} responding=0 applying=0 paused=0 leaving=0 ahead=""
     while IFS= read -r line; do
         read_field "$line" member
         [[ -n $result && ,$view_members, == *,"$result",* ]] || continue
-        ((++heard))
-        [[ $line == *' stalled='* || $line == *' flow=mute '* ]] || ((++able))
+        ((++responding))
+        [[ $line == *' stalled='* || $line == *' flow=mute '* ]] || ((++applying))
         [[ $line != *' flow=paused '* ]] || ((++paused))
         [[ $line != *' leaving=yes '* ]] || ((++leaving))
         read_field "$line" applied
-        [[ $result =~ ^[0-9]+$ && $at != - && $result -gt $at ]] || continue
+        [[ $result =~ ^[0-9]+$ && $polled_seqno != - && $result -gt $polled_seqno ]] || continue
         read_field "$line" member
         ahead=$result
     done <<<"$answers"
@@ -196,25 +196,25 @@ stall_text() {
     esac
 }
 
-note_stall() { # STATUS [tolerated]
+record_stall() { # STATUS [tolerated]
     [[ -n ${2-} || ! -e $run_dir/locked ]] || rm -f "$run_dir/locked"
     [[ $status != "$1 $cause" ]] || return 0
     status="$1 $cause"
     note "$run_dir/stalled" "$status"
-    set_reason "$cause" "This member stopped applying transactions at seqno $at because $(stall_text)$(room_left)"
+    set_reason "$cause" "This member stopped applying transactions at seqno $polled_seqno because $(stall_text)$(room_left)"
 }
 
-end_stall() {
+clear_stall() {
     [[ -n $status ]] || return 0
     status=""
     rm -f "$run_dir"/{stalled,locked}
-    runs_in_component || return 0
+    is_in_primary_component || return 0
     clear_reason
     report applying "This member applies transactions again"
 }
 
 # Kept for `status`, since the member may have recovered before anybody checks.
-note_incident() { # WHAT_IS_DONE
+record_incident() { # WHAT_IS_DONE
     local text
     TZ=UTC printf -v text '%(%F %T)T UTC: %s. It had stopped applying transactions because %s' -1 "$1" "$(stall_text)"
     note "$run_dir/incident" "$text [v1 $cause]"
@@ -227,16 +227,16 @@ note_incident() { # WHAT_IS_DONE
 #
 # Members leave one at a time, since Galera loses quorum if a weight changes while a member fails. Each announces its
 # intent before it queries its peers, so of any two, at least one sees the other and retries later.
-leave_stalled() { # 1 if it stays
+restart_stalled_server() { # 1 if it stays
     local result
     : >"$run_dir/left_stalled"
-    hear_peers
-    if ((leaving || !able)) || ! stands_still || ! { ((2 * able > peers + 1)) || give_up_weight; }; then
+    survey_peers
+    if ((leaving || !applying)) || ! is_position_unchanged || ! { ((2 * applying > peers + 1)) || give_up_weight; }; then
         rm -f "$run_dir/left_stalled"
         pause "0.$((RANDOM % 6))"
         return 1
     fi
-    note_incident "Restarted this member's server to unblock the cluster"
+    record_incident "Restarted this member's server to unblock the cluster"
     : >"$run_dir/step_down"
     set_phase stopping
     read_note "$run_dir/server_pid"
@@ -244,7 +244,7 @@ leave_stalled() { # 1 if it stays
 }
 
 give_up_weight() {
-    ((heard == peers)) || return 1
+    ((responding == peers)) || return 1
     set_weight 0 && return
     set_weight 1 # the change may yet take effect
     return 1
@@ -271,8 +271,8 @@ count_stall() {
     rm -f "$run_dir"/{progress,in_step,locked,relaxed}
     [[ -e $run_dir/left_stalled ]] || return 0
     rm -f "$run_dir/left_stalled"
-    ((SECONDS - ${joins_from:-0} < 600)) || stalls=0
-    joins_from=$((SECONDS + (${stalls:=0} ? 15 << (stalls < 5 ? stalls : 5) : 0)))
+    ((SECONDS - ${join_not_before:-0} < 600)) || stalls=0
+    join_not_before=$((SECONDS + (${stalls:=0} ? 15 << (stalls < 5 ? stalls : 5) : 0)))
     ((++stalls))
 }
 
@@ -282,7 +282,7 @@ may_join() { # else sets verdict
     [[ $data != position || -n $(verdict_field discard) ]] || room=$(room_left)
     if [[ -n $room ]]; then
         verdict=$'verdict=park\ncode=disk-full\nreason=the disk is full'"$room"$'\nuntil=64 MiB are free on the data disk'
-    elif ((SECONDS < ${joins_from:-0})); then
+    elif ((SECONDS < ${join_not_before:-0})); then
         verdict=$'verdict=wait\ncode=stall-backoff\nreason=this member stopped applying transactions '"$stalls times in a row"
         verdict+=$'\nuntil=a delay of at most 8 minutes has passed'
     else

@@ -32,7 +32,7 @@ died_before_verdict() {
         END { exit !found }' "$log_file"
 }
 
-keep_last_poll() { # EXIT_STATUS of the server
+save_last_poll() { # EXIT_STATUS of the server
     (($1 == 0)) || [[ ! -e $run_dir/progress ]] || mv -f "$run_dir/progress" "$run_dir/died_at"
 }
 
@@ -49,7 +49,7 @@ mark_inconsistent() {
     fi
 }
 
-record_vote() { # if the server's log says that it has lost one
+record_lost_vote() { # if the server's log says that it has lost one
     local position votes statement
     mark_inconsistent
     position=$(grep -aE '\[ERROR\].*(is inconsistent with group|Inconsistent by consensus|Could not reach consensus)' "$log_file" |
@@ -63,9 +63,9 @@ record_vote() { # if the server's log says that it has lost one
 }
 
 record_event() { # POSITION [VOTES STATEMENT]
-    local place=$voted_out_dir/$EPOCHSECONDS
-    mkdir -p "$place" 2>/dev/null || { rm -f "$keep_dir/reserve" && mkdir -p "$place"; }
-    note_durably "$place/event" "$1"$'\t'"${2:--}"$'\t'"${3:--}" && note_durably "$place/pending" yes
+    local record_dir=$voted_out_dir/$EPOCHSECONDS
+    mkdir -p "$record_dir" 2>/dev/null || { rm -f "$keep_dir/reserve" && mkdir -p "$record_dir"; }
+    note_durably "$record_dir/event" "$1"$'\t'"${2:--}"$'\t'"${3:--}" && note_durably "$record_dir/pending" yes
 }
 
 is_pending() { # ENTRY: does a record whose data has not been dealt with have it?
@@ -78,19 +78,19 @@ is_pending() { # ENTRY: does a record whose data has not been dealt with have it
 
 # Sets unproven if this member's data may hold writes that the cluster lacks, and the operator has not discarded it.
 may_overwrite() { # otherwise sets verdict
-    unproven=""
+    must_keep_data=""
     [[ ($data == lost || $flaw == inconsistent) && $(noted "$keep_dir/operator/discard") != unusable ]] || return 0
-    unproven=yes
-    ! has_room || return 0
+    must_keep_data=yes
+    ! has_room_for_copy || return 0
     verdict=$'verdict=park\ncode=no-room\nreason=this member may hold writes that the cluster lacks, and has no room to keep a copy'
     verdict+=$(room_left)$'\nuntil=you free some space, or delete the data with `galera-swarm discard` (discard unusable)'
     return 1
 }
 
 # Commits this member to keeping its data, whatever happens to the free space afterwards.
-record_unproven() {
+record_data_to_keep() {
     local pending
-    [[ -n ${unproven-} ]] || return 0
+    [[ -n ${must_keep_data-} ]] || return 0
     is_pending event || record_event "${uuid/#-/$null_uuid}:${seqno/#-/-1}" || return 1
     for pending in "$voted_out_dir"/*/pending; do
         [[ ! -e ${pending%/*}/event ]] || break
@@ -121,28 +121,28 @@ has_wanted_donor() { # sets wanted_donor, which is empty if any member may donat
 
 # Called only when joining a Primary component, so that a resync never discards the only copy.
 take_resync_request() { # 1 if there is none
-    local place=$voted_out_dir/$EPOCHSECONDS
+    local record_dir=$voted_out_dir/$EPOCHSECONDS
     [[ -e $resync_file ]] && note_durably "$donor_file" "$(noted "$resync_file")" &&
-        mkdir -p "$place" && mv -f "$resync_file" "$place/pending"
+        mkdir -p "$record_dir" && mv -f "$resync_file" "$record_dir/pending"
 }
 
 # Runs before an SST, once the data is marked as discarded, so that an interrupted move resumes at the next start.
-keep_data_aside() {
-    local pending place
+move_data_aside() {
+    local pending record_dir
     for pending in "$voted_out_dir"/*/pending; do
         [[ -e $pending && (-d ${pending%/*}/data || -e $data_dir/ibdata1) ]] || continue
-        place=${pending%/*}
-        if [[ -d $place/data ]] || { has_room && mkdir "$place/data"; }; then
-            old_data -exec mv -t "$place/data" {} + && chown mysql: "$place/data" && sync "$place/data" "$data_dir" || return 1
-            say "Moved the old data to $place/data before the SST"
+        record_dir=${pending%/*}
+        if [[ -d $record_dir/data ]] || { has_room_for_copy && mkdir "$record_dir/data"; }; then
+            find_old_data -exec mv -t "$record_dir/data" {} + && chown mysql: "$record_dir/data" && sync "$record_dir/data" "$data_dir" || return 1
+            say "Moved the old data to $record_dir/data before the SST"
         else
-            note "$place/not-kept" "the volume had no room for a second copy"
+            note "$record_dir/not-kept" "the volume had no room for a second copy"
             say "The volume has no room to keep the old data; the SST overwrites it, as the operator asked"
         fi
     done
 }
 
-old_data() { # ACTION of find...
+find_old_data() { # ACTION of find...
     find "$data_dir" -mindepth 1 -maxdepth 1 ! -name .galera-swarm ! -name lost+found ! -name grastate.dat ! -name galera.cache \
         ! -name '*.pem' ! -path "$mark_file" "$@"
 }
@@ -150,9 +150,9 @@ old_data() { # ACTION of find...
 # After the SST, a tenth of the volume (the disk alert's threshold) or the size of the data must be free, whichever is
 # less. Binary and relay logs (NAME.000001) and query logs do not count: moving them takes no space, and an
 # SST brings at most one freshly rotated binary log.
-has_room() {
+has_room_for_copy() {
     local kilobytes
     local -a is_log=(-type f -regex '.*\.\([0-9]+\|log\)' ! -name 'aria_log.*')
-    kilobytes=$(old_data ! \( "${is_log[@]}" \) -exec du -sk {} + | awk '{ sum += $1 } END { print sum + 0 }')
+    kilobytes=$(find_old_data ! \( "${is_log[@]}" \) -exec du -sk {} + | awk '{ sum += $1 } END { print sum + 0 }')
     df -Pk "$data_dir" | awk -v data="$kilobytes" 'NR == 2 { spare = $2 / 10; exit !($4 >= data + (spare < data ? spare : data)) }'
 }

@@ -4,64 +4,64 @@
 # an unresponsive server. Stops the server for an election if quorum cannot return, or if the component that it is
 # joining is no longer Primary.
 
-readonly log_limit=$((8 * 1024 * 1024)) patience_alone=2 patience_together=60 patience_broken=5
-: "${patience_mute:=60}" # seconds
+readonly log_limit=$((8 * 1024 * 1024)) no_quorum_delay=2 reconnect_timeout=60 broken_component_timeout=5
+: "${unresponsive_timeout:=60}" # seconds
 
 watch_server() { # runs in the background until it is killed
-    local result now before="" lonely_since=0 mute_since=0 tick=0 doubts=0 doubtful_since=0 void_since=0
-    local learnt_in="" lessons=0 stranded_since=0 taught=-1 split="" split_reported="" exchange="" exchange_since=0
-    watch_given_transfers &
+    local result current_phase before="" nonprimary_since=0 unresponsive_since=0 tick=0 failed_checks=0 no_primary_since=0 aborted_since=0
+    local lineage_view="" lineage_queries_left=0 stuck_since=0 lineage_seqno=-1 split="" split_reported="" exchange="" exchange_since=0
+    watch_donor_transfers &
     guard_memory &
     while kill -0 "$server_pid" 2>/dev/null; do
         pause 1
         ((++tick))
         read_phase
-        now=$result
-        [[ $now == "$before" ]] || watch_change "$now"
-        learn_from_component "$now"
-        before=$now
-        case $now in
-        nonprimary) ((lonely_since)) || lonely_since=$SECONDS ;;
-        *) lonely_since=0 ;;
+        current_phase=$result
+        [[ $current_phase == "$before" ]] || on_phase_change "$current_phase"
+        sync_lineage "$current_phase"
+        before=$current_phase
+        case $current_phase in
+        nonprimary) ((nonprimary_since)) || nonprimary_since=$SECONDS ;;
+        *) nonprimary_since=0 ;;
         esac
-        ((!lonely_since || SECONDS - lonely_since < patience_alone)) || consider_stepping_down "$((SECONDS - lonely_since))"
-        [[ $now != joining ]] || { consider_joining_again && consider_giving_up; }
-        [[ $now == primary || $now == stopping ]] || consider_restarting
-        ((tick % 3)) || consider_split "$now"
-        ((tick % 3)) || consider_stranding
-        ((tick % 5)) || [[ $now != joining ]] || consider_hung_exchange
-        ((tick % 5)) || consider_mute "$now"
-        ((tick % 5)) || [[ $now != @(primary|nonprimary) ]] || renew_certificates
-        ((tick % 5)) || [[ $now != primary ]] || demand_tls
+        ((!nonprimary_since || SECONDS - nonprimary_since < no_quorum_delay)) || check_lost_quorum "$((SECONDS - nonprimary_since))"
+        [[ $current_phase != joining ]] || { check_aborted_transfer && check_join_abandoned; }
+        [[ $current_phase == primary || $current_phase == stopping ]] || check_left_cluster
+        ((tick % 3)) || check_split_brain "$current_phase"
+        ((tick % 3)) || check_stuck_donor
+        ((tick % 5)) || [[ $current_phase != joining ]] || check_state_exchange
+        ((tick % 5)) || check_unresponsive "$current_phase"
+        ((tick % 5)) || [[ $current_phase != @(primary|nonprimary) ]] || renew_certificates
+        ((tick % 5)) || [[ $current_phase != primary ]] || apply_tls_requirement
         ((tick % 5)) || { mark_inconsistent; trim_log; } # on a full disk, a server is slow to leave after a lost vote
-        ((tick % 5)) || doubt_backlog
-        ((tick % 10)) || { [[ $now != joining ]] || tell_transfer; }
-        ((tick % 30)) || tell_room
+        ((tick % 5)) || reset_backlog_if_full
+        ((tick % 10)) || { [[ $current_phase != joining ]] || report_sst_progress; }
+        ((tick % 30)) || report_low_disk
         ((tick % 600)) || forget_departed_peers
     done
 }
 
-watch_change() { # PHASE
+on_phase_change() { # PHASE
     local permit
     case $1 in
     primary)
         clear_reason
         report primary "This member is Primary: $(noted "$run_dir/status")"
         permit=$(noted "$run_dir/permit")
-        [[ -z $permit || $(made_by) != "$permit" ]] || finish_initial_bootstrap "$permit"
-        rm -f "$keep_dir/vote" "$failed_transfers"
+        [[ -z $permit || $(creating_permit) != "$permit" ]] || finish_initial_bootstrap "$permit"
+        rm -f "$keep_dir/vote" "$sst_failures_file"
         forget_overrides donor
         [[ $(noted "$mark_file") != bootstrap* ]] || rm -f "$mark_file"
-        { renew_tables; load_time_zones; } &
+        { upgrade_tables_until_done; load_time_zones; } &
         [[ $action != join ]] ||
-            { ask_all | in_one_view | learn_lineage "$(noted "$run_dir/status" "- - -" | cut -d' ' -f3)" "$(own_way)"; }
+            { query_all_peers | sharing_our_view | update_lineage "$(noted "$run_dir/status" "- - -" | cut -d' ' -f3)" "$(confirmed_seqno)"; }
         ;;
     nonprimary) set_reason no-quorum "This member has lost quorum; waiting for its peers" ;;
     esac
 }
 
 # A member that is Primary in a view without this member is in another component, which may have been promoted.
-in_one_view() { # (answers on stdin) -> the answers whose view includes this member
+sharing_our_view() { # (answers on stdin) -> the answers whose view includes this member
     local result line
     while IFS= read -r line; do
         read_field "$line" view
@@ -75,36 +75,36 @@ in_one_view() { # (answers on stdin) -> the answers whose view includes this mem
 #
 # A member that a promotion left behind, and that then lost quorum, may be merged into the promoted component and
 # caught up from its position. It then holds transactions of two branches, so it stops and keeps its old lineage.
-learn_from_component() { # PHASE
+sync_lineage() { # PHASE
     local result view answers names status
     read_note "$run_dir/view_now"
     view=$result
-    [[ $view == "$learnt_in" ]] || { learnt_in=$view lessons=5; }
-    [[ $1 == primary ]] && ((lessons > 1 || (lessons && tick % 30 == 0))) || return 0
+    [[ $view == "$lineage_view" ]] || { lineage_view=$view lineage_queries_left=5; }
+    [[ $1 == primary ]] && ((lineage_queries_left > 1 || (lineage_queries_left && tick % 30 == 0))) || return 0
     read_view
-    [[ $view_members == *,* ]] || { lessons=0 && return; }
-    answers=$(ask_all | grep -F " view_uuid=$view_uuid view_seqno=$view_seqno view=$view_members " | grep -F ' phase=primary ')
-    ((lessons == 1)) || ((lessons -= 1))
-    learn_lineage "$view_uuid" "$(own_way)" <<<"$answers"
+    [[ $view_members == *,* ]] || { lineage_queries_left=0 && return; }
+    answers=$(query_all_peers | grep -F " view_uuid=$view_uuid view_seqno=$view_seqno view=$view_members " | grep -F ' phase=primary ')
+    ((lineage_queries_left == 1)) || ((lineage_queries_left -= 1))
+    update_lineage "$view_uuid" "$(confirmed_seqno)" <<<"$answers"
     status=$?
     if ((status == 2)); then
         say "This member was Primary apart from its present peers and may have diverged; stopping the server to compare positions"
-        leave_to_vote
+        stop_for_election
         return
     fi
     names=${view_members//[!,]/}
-    ((status || $(grep -c . <<<"$answers") < ${#names})) || lessons=0 taught=$view_seqno
+    ((status || $(grep -c . <<<"$answers") < ${#names})) || lineage_queries_left=0 lineage_seqno=$view_seqno
 }
 
 # Prints the seqno up to which this member's lineage is confirmed, if it has lost quorum since; otherwise -1.
-own_way() {
+confirmed_seqno() {
     local result
     read_note "$run_dir/lost" -1
-    if ((result >= taught)); then printf '%s' "$taught"; else printf -- -1; fi
+    if ((result >= lineage_seqno)); then printf '%s' "$lineage_seqno"; else printf -- -1; fi
 }
 
 # Has the starting server reached a Primary component? Until then it holds none of its data, and is safe to kill.
-met_primary() { [[ -e $run_dir/was_primary ]] || grep -qF 'Shifting OPEN -> PRIMARY' "$log_file"; }
+has_reached_primary() { [[ -e $run_dir/was_primary ]] || grep -qF 'Shifting OPEN -> PRIMARY' "$log_file"; }
 
 # Is the server in a Primary component now? Outside one, the last state in its log is OPEN or CLOSED.
 in_primary() { [[ $(state_changes) == *' -> '@(PRIMARY|JOINER|DONOR/DESYNCED|JOINED|SYNCED) ]]; }
@@ -116,16 +116,16 @@ state_changes() { grep -aoE '(Shifting|Restored state) [^ ]+ -> [^ ]+' "$log_fil
 # with others and restarted at once may see a Primary component that has yet to notice their loss. A donor may also
 # lose power during a transfer, which then never ends. A component that the server had reached gets a minute to
 # return, or a few seconds if it cannot recover by itself.
-consider_giving_up() {
-    local answers patience=$patience_together
-    set_ask_limit "$((doubts * 10))"
-    if in_primary || { answers=$(ask_all) && grep -qF ' phase=primary ' <<<"$answers"; } || in_primary; then # the query takes time
-        doubts=0
+check_join_abandoned() {
+    local answers timeout=$reconnect_timeout
+    set_peer_timeout "$((failed_checks * 10))"
+    if in_primary || { answers=$(query_all_peers) && grep -qF ' phase=primary ' <<<"$answers"; } || in_primary; then # the query takes time
+        failed_checks=0
         return
     fi
-    ((++doubts > 1)) || doubtful_since=$SECONDS
-    ! primary_has_restarted <<<"$answers" || patience=$patience_broken
-    if ((doubts >= 3)) && { ! met_primary || ((SECONDS - doubtful_since >= patience)); }; then
+    ((++failed_checks > 1)) || no_primary_since=$SECONDS
+    ! primary_has_restarted <<<"$answers" || timeout=$broken_component_timeout
+    if ((failed_checks >= 3)) && { ! has_reached_primary || ((SECONDS - no_primary_since >= timeout)); }; then
         say "No member is Primary any more; cancelling the join"
         echo cancelled >"$run_dir/step_down"
         kill -KILL "$server_pid" 2>/dev/null
@@ -136,16 +136,16 @@ consider_giving_up() {
 # dropped if large writes fill its sender's queue, and Galera repeats it only at the next membership change. So a joiner
 # causes such a change by restarting. Each joiner waits for a different time, because two leaving together can cost the
 # quorum. Joiners whose state transfer may have begun wait longest.
-consider_hung_exchange() { # keeps exchange (the log line that began it) and exchange_since for the next call
-    local last turn size
+check_state_exchange() { # keeps exchange (the log line that began it) and exchange_since for the next call
+    local last rank size
     last=$(grep -aE 'New COMPONENT: |Quorum results' "$log_file" | tail -n 1)
     if [[ $last != "$exchange" ]]; then
         exchange=$last exchange_since=$SECONDS
     fi
     [[ $last =~ 'primary = yes'.*'my_idx = '([0-9]+)', memb_num = '([0-9]+) ]] || return 0
-    turn=${BASH_REMATCH[1]} size=${BASH_REMATCH[2]}
-    if met_primary; then turn=$((turn + size)); fi
-    if ((SECONDS - exchange_since < 10 + 20 * turn)); then return 0; fi
+    rank=${BASH_REMATCH[1]} size=${BASH_REMATCH[2]}
+    if has_reached_primary; then rank=$((rank + size)); fi
+    if ((SECONDS - exchange_since < 10 + 20 * rank)); then return 0; fi
     join_again "Galera's state exchange hangs, which blocks all writes"
 }
 
@@ -167,33 +167,33 @@ primary_has_restarted() { # (answers on stdin)
 }
 
 # A server that has left the group by itself (failed IST, inconsistency) keeps running and never rejoins.
-consider_restarting() {
+check_left_cluster() {
     tail -c 65536 "$log_file" | grep -qF 'Shifting OPEN -> CLOSED' || return 0
-    record_vote
+    record_lost_vote
     say "The server has left the cluster by itself; restarting it"
     # After a SHUTDOWN statement, allow time to flush pages.
-    leave_to_vote "$(tail -c 65536 "$log_file" | grep -q 'Normal shutdown' || printf 10)"
+    stop_for_election "$(tail -c 65536 "$log_file" | grep -q 'Normal shutdown' || printf 10)"
 }
 
 # Restarts a server that was once Primary and has not answered SQL for a minute while a Primary component continues
 # without it: it will not recover, and Swarm sees a healthy process. A server that is still in the view gets ten times
 # as long, since client load may be blocking it and its peers alike.
-consider_mute() { # PHASE
-    local answer="" mute_for
-    if [[ ! -e $run_dir/was_primary || $1 == stopping ]] || ! is_mute; then
-        mute_since=0
+check_unresponsive() { # PHASE
+    local answer="" unresponsive_for
+    if [[ ! -e $run_dir/was_primary || $1 == stopping ]] || ! is_unresponsive; then
+        unresponsive_since=0
         return
     fi
-    ((mute_since)) || mute_since=$SECONDS
-    mute_for=$((SECONDS - mute_since))
-    ((mute_for >= patience_mute)) || return 0
-    ((mute_for >= 10 * patience_mute)) || is_put_out "$mute_for" || return 0
-    set_reason unresponsive "The server has not answered SQL for $mute_for s ($answer); restarting it"
-    leave_to_vote 10
+    ((unresponsive_since)) || unresponsive_since=$SECONDS
+    unresponsive_for=$((SECONDS - unresponsive_since))
+    ((unresponsive_for >= unresponsive_timeout)) || return 0
+    ((unresponsive_for >= 10 * unresponsive_timeout)) || is_evicted "$unresponsive_for" || return 0
+    set_reason unresponsive "The server has not answered SQL for $unresponsive_for s ($answer); restarting it"
+    stop_for_election 10
 }
 
 # Only a timeout or connection failure counts. Any other error is an answer, and a missing client proves nothing.
-is_mute() { # sets answer
+is_unresponsive() { # sets answer
     local admin status
     ! was_just_synced || return 1
     admin=$(program mariadb-admin mysqladmin) || return 1
@@ -204,36 +204,36 @@ is_mute() { # sets answer
     [[ $status == 124 || $answer == *"Can't connect"* || $answer == *'Lost connection'* || $answer == *'gone away'* ]]
 }
 
-is_put_out() { # MUTE_FOR; does a Primary component continue without this member?
+is_evicted() { # MUTE_FOR; does a Primary component continue without this member?
     local result line
-    set_ask_limit "$1"
+    set_peer_timeout "$1"
     while IFS= read -r line; do
         read_field "$line" view
         [[ ,$result, == *,"$GALERA_MEMBER",* ]] || return 0
-    done < <(ask_all | grep -F ' phase=primary ')
+    done < <(query_all_peers | grep -F ' phase=primary ')
     return 1
 }
 
 # Stops the server so that this member decides again. A server that has not reached a Primary component, or has left
 # the group, needs no graceful stop; while it waits for a Primary component it even ignores TERM.
-leave_to_vote() { # [SECONDS allowed to a broken server; others get as long as they work]
+stop_for_election() { # [SECONDS allowed to a broken server; others get as long as they work]
     : >"$run_dir/step_down"
-    if met_primary; then
+    if has_reached_primary; then
         kill -TERM "$server_pid"
         if [[ -n ${1-} ]]; then pause "$1"; else kill_when_idle "$server_pid"; fi
     fi
     kill -KILL "$server_pid" 2>/dev/null
 }
 
-tell_transfer() {
+report_sst_progress() {
     local kilobytes failures
     [[ -d $data_dir/$transfer_dir ]] || return 0
     kilobytes=$(du -sk "$data_dir/$transfer_dir" 2>/dev/null) || return 0
-    failures=$(noted "$failed_transfers")
+    failures=$(noted "$sst_failures_file")
     set_reason sst-progress "SST: ${kilobytes%%[!0-9]*} KiB received${failures:+; failed attempts: ${failures% *}}"
 }
 
-tell_room() { # warns of a filling disk before it causes a failure
+report_low_disk() { # warns of a filling disk before it causes a failure
     local room
     room=$(room_left)
     [[ -z $room ]] || report disk-low "${room#; }"
@@ -251,19 +251,19 @@ trim_log() {
 # members answer, none is Primary and one is parked, it cannot recover: this member then stops its server gracefully
 # and votes. It does the same if all run but have not reconnected within a minute. If a required member is
 # unreachable, the server keeps running, because that member may still be alive.
-consider_stepping_down() { # SECONDS_ALONE
+check_lost_quorum() { # SECONDS_ALONE
     local verdict
-    set_ask_limit "$1"
-    verdict=$(ask_all | table 0 | stepping_down "$1")
+    set_peer_timeout "$1"
+    verdict=$(query_all_peers | election_table 0 | should_step_down "$1")
     if [[ $verdict == yes* ]]; then
         say "Stopping the server for a bootstrap election: ${verdict#yes }"
-        leave_to_vote
+        stop_for_election
     elif (($1 % 10 == 0)); then
         set_reason no-quorum "No quorum for $1 s: ${verdict#no }"
     fi
 }
 
-stepping_down() { # SECONDS_ALONE  (the table on stdin) -> yes REASON | no REASON
+should_step_down() { # SECONDS_ALONE  (the table on stdin) -> yes REASON | no REASON
     local result line member parked="" verdict
     local -a table=()
     mapfile -t table
@@ -273,7 +273,7 @@ stepping_down() { # SECONDS_ALONE  (the table on stdin) -> yes REASON | no REASO
         read_field "$line" phase
         case $result in
         primary)
-            if (($1 < patience_together)); then printf 'no %s is Primary, and this member should reconnect' "$member"
+            if (($1 < reconnect_timeout)); then printf 'no %s is Primary, and this member should reconnect' "$member"
             else printf 'yes %s is Primary, and this member has not reconnected in %s s' "$member" "$1"; fi
             return
             ;;
@@ -285,7 +285,7 @@ stepping_down() { # SECONDS_ALONE  (the table on stdin) -> yes REASON | no REASO
     if [[ -z $(sed -n 's/^winner=//p' <<<"$verdict") ]]; then
         printf 'no %s' "$(sed -n 's/^reason=//p' <<<"$verdict")"
     elif [[ -n $parked ]]; then printf 'yes all required members answer, none is Primary, and these are parked:%s' "$parked"
-    elif (($1 >= patience_together)); then printf 'yes all required members run, but have not reconnected in %s s' "$1"
+    elif (($1 >= reconnect_timeout)); then printf 'yes all required members run, but have not reconnected in %s s' "$1"
     else printf 'no all required members run, and should reconnect'; fi
 }
 

@@ -5,8 +5,8 @@
 
 readonly worked_file=$run_dir/worked
 
-keep_reporting_work() {
-    local computing=0
+work_report_loop() {
+    local cpu_only_samples=0
     local -A bytes_of=() ticks_of=() # by PID
     note "$worked_file" 0
     while pause 10; do
@@ -15,33 +15,33 @@ keep_reporting_work() {
 }
 
 report_work() {
-    local result place now counters
+    local result process_dir current_phase counters
     read_phase
-    now=$result
-    if [[ $now == failed || ($now == *primary && ! -e $run_dir/step_down) ]]; then
-        bytes_of=() ticks_of=() computing=0
+    current_phase=$result
+    if [[ $current_phase == failed || ($current_phase == *primary && ! -e $run_dir/step_down) ]]; then
+        bytes_of=() ticks_of=() cpu_only_samples=0
         return
     fi
-    for place in "$proc_dir"/[0-9]*; do
-        read_note "$place/comm" 2>/dev/null
+    for process_dir in "$proc_dir"/[0-9]*; do
+        read_note "$process_dir/comm" 2>/dev/null
         counters='read|write'
         case $result in
         mariadbd | mysqld) # a joiner caches write sets even if its transfer hangs
             [[ ! -d $data_dir/$transfer_dir ]] || continue
-            [[ $now != joining ]] || counters='read'
+            [[ $current_phase != joining ]] || counters='read'
             ;;
         mariadb-backup | mariabackup | xtrabackup | [mx]bstream) ;;
         *) continue ;;
         esac
-        process_works "${place##*/}" "$counters" || continue
+        is_process_active "${process_dir##*/}" "$counters" || continue
         note "$worked_file" "$EPOCHSECONDS"
         report "working $GALERA_MEMBER $(noted "$run_dir/epoch")" \
-            "$result is working: $((bytes_of[${place##*/}] >> 20)) MiB read or written, $((ticks_of[${place##*/}] / 100)) s of CPU"
+            "$result is working: $((bytes_of[${process_dir##*/}] >> 20)) MiB read or written, $((ticks_of[${process_dir##*/}] / 100)) s of CPU"
     done
 }
 
 # Another MiB of disk I/O counts. So does 3 % of a core, but alone for only ten minutes, since a hung thread may spin.
-process_works() { # PID COUNTERS
+is_process_active() { # PID COUNTERS
     local bytes=0 name value before=${ticks_of[$1]-}
     local -a stat
     { read -ra stat <"$proc_dir/$1/stat"; } 2>/dev/null || return 1
@@ -50,9 +50,9 @@ process_works() { # PID COUNTERS
         [[ ! $name =~ ^($2)_bytes: ]] || ((bytes += value))
     done < <(as_mysql cat "$proc_dir/$1/io" 2>/dev/null) # a container's root may not read it
     if ((bytes - ${bytes_of[$1]:=$bytes} >= 1 << 20)); then
-        bytes_of[$1]=$bytes computing=0
+        bytes_of[$1]=$bytes cpu_only_samples=0
     else
-        [[ -n $before ]] && ((ticks_of[$1] - before >= 30 && ++computing <= 60))
+        [[ -n $before ]] && ((ticks_of[$1] - before >= 30 && ++cpu_only_samples <= 60))
     fi
 }
 

@@ -8,15 +8,15 @@
 #   views    the recent views, newest first
 #   gives    the address of this donor's joiner, or "-"; only this script writes it
 
-readonly patience_gone=3 # seconds that a joiner may be out of the view, since an eviction may be brief
-readonly patience_stranded=10 # seconds as a donor without a transfer
-readonly patience_void=10 # seconds as a joiner whose transfer was aborted
+readonly joiner_gone_timeout=3 # seconds that a joiner may be out of the view, since an eviction may be brief
+readonly stuck_donor_timeout=10 # seconds as a donor without a transfer
+readonly aborted_sst_timeout=10 # seconds as a joiner whose transfer was aborted
 
 # Sets result to the field `gives` of this member's answer to its peers:
 #   -          it is not a donor
 #   ADDRESS    it is the donor of the joiner at that address
 #   nothing    it is in the donor state without a joiner, for example because it was desynced manually
-read_given() { # PHASE
+read_served_joiner() { # PHASE
     read_note "$run_dir/status"
     if [[ $1 != primary || $result != donor* ]]; then
         result=-
@@ -34,29 +34,29 @@ read_given() { # PHASE
 # partition lasts, or forever if the joiner's address is gone. Meanwhile the donor serves no other joiner.
 
 # Prints PID ADDRESS for each SST script that this server runs as a donor. Starts no process.
-given_transfers() {
-    local place line text
+donor_transfers() {
+    local process_dir line text
     local -a words
-    for place in /proc/[0-9]*; do
-        { IFS= read -r line <"$place/stat" && mapfile -d '' -t words <"$place/cmdline"; } 2>/dev/null || continue
+    for process_dir in /proc/[0-9]*; do
+        { IFS= read -r line <"$process_dir/stat" && mapfile -d '' -t words <"$process_dir/cmdline"; } 2>/dev/null || continue
         line=${line##*) } # now begins with the state and the parent's PID
         [[ ${line#* } == "$server_pid "* ]] || continue
         text=" ${words[*]} "
         text=${text//\'/}
         [[ $text =~ [\ /]wsrep_sst_[a-z0-9_-]+\ .*--role\ donor\  && $text =~ \ --address\ ([^ ]+)\  ]] || continue
         text=${BASH_REMATCH[1]##*@} text=${text%%/*}
-        printf '%s %s\n' "${place#/proc/}" "${text%:*}"
+        printf '%s %s\n' "${process_dir#/proc/}" "${text%:*}"
     done
 }
 
 # Looks ADDRESS up in the recent views, newest first. Prints the member's id if it is in the current view, "gone" if
 # only in an earlier one, and nothing if in none, which means that the user has set wsrep_sst_receive_address.
-holder_of() { # ADDRESS  (views on stdin)
-    local view one found=""
+member_id_at() { # ADDRESS  (views on stdin)
+    local view entry found=""
     while IFS= read -r view; do
-        for one in ${view//,/ }; do
-            [[ ${one##*/} == "$1" || ${one##*/} == "$1":* ]] || continue
-            printf '%s' "${found:-${one%%/*}}"
+        for entry in ${view//,/ }; do
+            [[ ${entry##*/} == "$1" || ${entry##*/} == "$1":* ]] || continue
+            printf '%s' "${found:-${entry%%/*}}"
             return
         done
         found=gone
@@ -64,36 +64,36 @@ holder_of() { # ADDRESS  (views on stdin)
 }
 
 # Runs apart from watch_server, which may be blocked waiting for a dead peer.
-watch_given_transfers() {
-    local result gives_to=""
-    local -A joiner_of=() gone_since=() asked_to_end=() # by the PID of the transfer
+watch_donor_transfers() {
+    local result current_joiner=""
+    local -A joiner_of=() gone_since=() term_sent=() # by the PID of the transfer
     while kill -0 "$server_pid" 2>/dev/null; do
         read_note "$run_dir/status"
-        if [[ $result != 'synced yes '* || -n $gives_to ]]; then # a Synced member is not a donor
-            consider_given_transfers
+        if [[ $result != 'synced yes '* || -n $current_joiner ]]; then # a Synced member is not a donor
+            check_donor_transfers
         fi
         pause 1
     done
 }
 
-# Applies rule 1 to each transfer. Keeps the file `gives` current, and its copy in the caller's gives_to.
-consider_given_transfers() {
+# Applies rule 1 to each transfer. Keeps the file `gives` current, and its copy in the caller's current_joiner.
+check_donor_transfers() {
     local pid address joiner=""
     while read -r pid address; do
         joiner=$address
-        abort_if_joiner_left "$pid" "$address" "$(holder_of "$address" 2>/dev/null <"$run_dir/views")"
-    done < <(given_transfers)
-    if [[ $joiner != "$gives_to" ]]; then
-        gives_to=$joiner
+        abort_if_joiner_left "$pid" "$address" "$(member_id_at "$address" 2>/dev/null <"$run_dir/views")"
+    done < <(donor_transfers)
+    if [[ $joiner != "$current_joiner" ]]; then
+        current_joiner=$joiner
         note "$run_dir/gives" "${joiner:--}"
     fi
 }
 
-# Rule 1. Aborts with TERM, and with KILL three seconds later. Between calls, watch_given_transfers keeps:
+# Rule 1. Aborts with TERM, and with KILL three seconds later. Between calls, watch_donor_transfers keeps:
 #   joiner_of[PID]      the first holder of the address; a joiner that has restarted has another id
 #   gone_since[PID]     when that joiner left the view
-#   asked_to_end[PID]   set once TERM was sent
-abort_if_joiner_left() { # PID ADDRESS HOLDER (from holder_of)
+#   term_sent[PID]   set once TERM was sent
+abort_if_joiner_left() { # PID ADDRESS HOLDER (from member_id_at)
     local pid=$1 address=$2 holder=$3 seconds_gone
     if [[ -z $holder ]]; then
         return
@@ -105,24 +105,24 @@ abort_if_joiner_left() { # PID ADDRESS HOLDER (from holder_of)
     fi
     : "${gone_since[$pid]:=$SECONDS}"
     seconds_gone=$((SECONDS - gone_since[$pid]))
-    if ((seconds_gone >= patience_gone)) && [[ -z ${asked_to_end[$pid]-} ]]; then
+    if ((seconds_gone >= joiner_gone_timeout)) && [[ -z ${term_sent[$pid]-} ]]; then
         say "The joiner at $address has left the view; cancelling its state transfer"
-        asked_to_end[$pid]=yes
-        end_given_transfer "$pid" TERM
-    elif ((seconds_gone >= 2 * patience_gone)); then
-        end_given_transfer "$pid" KILL
+        term_sent[$pid]=yes
+        abort_donor_transfer "$pid" TERM
+    elif ((seconds_gone >= 2 * joiner_gone_timeout)); then
+        abort_donor_transfer "$pid" KILL
     fi
 }
 
 # Signals the processes that the script waits for, not the script, so that it cleans up and reports the failure. The
 # server then releases everything that it held for the transfer.
-end_given_transfer() { # PID SIGNAL
+abort_donor_transfer() { # PID SIGNAL
     local -a waited_for=()
-    mapfile -t waited_for < <(with_descendants <<<"$1" | childless)
+    mapfile -t waited_for < <(with_descendants <<<"$1" | leaf_processes)
     ((${#waited_for[@]} == 0)) || kill "-$2" "${waited_for[@]}" 2>/dev/null
 }
 
-childless() { # (PIDs on stdin) -> the PIDs that are not the parent of another in the list
+leaf_processes() { # (PIDs on stdin) -> the PIDs that are not the parent of another in the list
     local pid line
     local -A all=()
     while read -r pid; do
@@ -143,19 +143,19 @@ childless() { # (PIDs on stdin) -> the PIDs that are not the parent of another i
 # Galera counts each reason for a desync separately (the transfer, and its backup's lock), and the donor notifies the
 # group as each ends. Notifications that were impossible without quorum are sent later, but only one for all of them
 # (gcs_join and need_to_join in Galera's gcs.cpp). The member then stays a donor until it leaves the group.
-# Between calls, watch_server keeps stranded_since, which is 0 unless this member is a donor without a joiner.
-consider_stranding() {
+# Between calls, watch_server keeps stuck_since, which is 0 unless this member is a donor without a joiner.
+check_stuck_donor() {
     if ! is_donor_without_joiner; then
-        stranded_since=0
+        stuck_since=0
         return
     fi
-    if ((stranded_since == 0)); then
-        stranded_since=$SECONDS
+    if ((stuck_since == 0)); then
+        stuck_since=$SECONDS
     fi
-    if is_turn_to_restart "$stranded_since" && is_stranded && can_leave; then
+    if is_turn_to_restart "$stuck_since" && is_stuck_donor && can_leave; then
         say "This member is still a donor although it has no joiner; restarting the server"
         drain
-        leave_to_vote
+        stop_for_election
     fi
 }
 
@@ -171,19 +171,19 @@ is_donor_without_joiner() {
 
 # A member waits four seconds longer for each older member, so that two donors do not restart together.
 is_turn_to_restart() { # STRANDED_SINCE
-    local since=$1 older_members=0 name
-    if ((SECONDS - since < patience_stranded)); then
+    local since=$1 older_count=0 name
+    if ((SECONDS - since < stuck_donor_timeout)); then
         return 1
     fi
     while read -r name _ && [[ $name != "$GALERA_MEMBER" ]]; do
-        older_members=$((older_members + 1))
-    done < <(by_seniority "$(view_now)")
-    ((SECONDS - since >= patience_stranded + 4 * older_members))
+        older_count=$((older_count + 1))
+    done < <(members_by_age "$(current_view)")
+    ((SECONDS - since >= stuck_donor_timeout + 4 * older_count))
 }
 
 # Is the server in the donor state, other than through wsrep_desync or a lock that pauses the provider (FLUSH TABLES
 # WITH READ LOCK, a backup, DDL under RSU)? A donor that catches up has that state too, but a queue.
-is_stranded() { is_idle_in_donor_state && ! is_provider_paused; }
+is_stuck_donor() { is_idle_in_donor_state && ! is_provider_paused; }
 
 is_idle_in_donor_state() {
     local client values
@@ -206,22 +206,22 @@ can_leave() {
     if [[ $(noted "$run_dir/status") == joined* ]]; then
         # It serves nobody, and its joiner may wait until it leaves. A member outside the view may be restarting, but
         # cannot return unless another member is Primary.
-        ! somebody_is_outside || no_peer_is_primary
+        ! has_peer_outside_view || no_peer_is_primary
         return
-    elif somebody_is_outside; then
+    elif has_peer_outside_view; then
         return 1 # another member may be restarting
     fi
     while read -r _ address; do
         if [[ $(status_of "$address" /) != 200 ]]; then # 404 means that it is draining
             return 1
         fi
-    done < <(others)
-    [[ -n $(others) ]]
+    done < <(other_members)
+    [[ -n $(other_members) ]]
 }
 
 no_peer_is_primary() { # without any answer, that is unknown
     local answers
-    answers=$(ask_all)
+    answers=$(query_all_peers)
     [[ -n $answers && $answers != *' phase=primary '* ]]
 }
 
@@ -231,15 +231,15 @@ no_peer_is_primary() { # without any answer, that is unknown
 # (was_primary) nor was cancelled by this member (step_down).
 count_failed_transfer() { # ACTION (the verdict that started the server)
     local count
-    if [[ $1 == join && ! -e $run_dir/was_primary && ! -s $run_dir/step_down ]] && met_primary; then
-        read -r count _ <<<"$(noted "$failed_transfers")"
-        note "$failed_transfers" "$((count + 1)) $EPOCHSECONDS"
+    if [[ $1 == join && ! -e $run_dir/was_primary && ! -s $run_dir/step_down ]] && has_reached_primary; then
+        read -r count _ <<<"$(noted "$sst_failures_file")"
+        note "$sst_failures_file" "$((count + 1)) $EPOCHSECONDS"
     fi
 }
 
 may_retry_transfer() { # otherwise sets verdict and action; a parked member still votes
     local count failed_at
-    read -r count failed_at <<<"$(noted "$failed_transfers")"
+    read -r count failed_at <<<"$(noted "$sst_failures_file")"
     if ! must_back_off "$count" "$failed_at" "$EPOCHSECONDS"; then
         return 0
     fi
@@ -262,20 +262,20 @@ must_back_off() { # FAILURES TIME_OF_THE_LAST NOW
 
 # ---- rule 4: a joiner whose transfer was aborted joins again -----------------------------------------------
 
-# Between calls, watch_server keeps void_since, which is 0 unless the transfer is void.
-consider_joining_again() {
-    if ! is_transfer_void; then
-        void_since=0
+# Between calls, watch_server keeps aborted_since, which is 0 unless the transfer is void.
+check_aborted_transfer() {
+    if ! is_transfer_aborted; then
+        aborted_since=0
         return
     fi
-    ((void_since)) || void_since=$SECONDS
-    ((SECONDS - void_since >= patience_void)) || return 0
+    ((aborted_since)) || aborted_since=$SECONDS
+    ((SECONDS - aborted_since >= aborted_sst_timeout)) || return 0
     join_again "This member dropped out of the view during its state transfer"
     return 1
 }
 
 # The SST script of a joiner that was cut off may wait for data for ever.
-is_transfer_void() {
+is_transfer_aborted() {
     local changes
     changes=$(state_changes)
     if [[ $changes == *'JOINER -> OPEN'*'OPEN -> PRIMARY' ]]; then

@@ -8,7 +8,7 @@
 #   line      its release series, 1011 for 10.11; "-" or absent if unknown
 #   segment   the number of its datacenter; absent unless the stack tells datacenters apart
 #   writer    "yes" if it is the writer
-#   gives     whether it is a donor already (read_given in donor.sh)
+#   gives     whether it is a donor already (read_served_joiner in donor.sh)
 
 # Prints the value of wsrep_sst_donor.
 donor_list() { # OWN_SERIES OWN_SEGMENT  (the peers' answers on stdin)
@@ -64,16 +64,16 @@ _rule_exclude_newer_series() { # ANSWER OWN_SERIES
 #   busy         the donor of another joiner; Galera waits for it
 #   desynced     in the donor state without a joiner, or locked by a client; not waited for, since that may last forever
 _rule_rank_donor() { # ANSWER OWN_SERIES
-    local answer=$1 own_series=$2 its_joiner its_series
+    local answer=$1 own_series=$2 peer_joiner peer_series
     read_field "$answer" gives
-    its_joiner=${result:--}
+    peer_joiner=${result:--}
     read_field "$answer" line
-    its_series=${result:--}
-    if [[ $its_joiner == nothing || $answer == *' stalled=stalled-lock'* ]]; then
+    peer_series=${result:--}
+    if [[ $peer_joiner == nothing || $answer == *' stalled=stalled-lock'* ]]; then
         result=desynced
-    elif [[ $its_joiner != - ]]; then
+    elif [[ $peer_joiner != - ]]; then
         result=busy
-    elif [[ $its_series == "$own_series" ]]; then
+    elif [[ $peer_series == "$own_series" ]]; then
         result="free-same"
     else
         result="free-older"

@@ -97,7 +97,7 @@ def test_health_checks_status_and_scripts_get_in(member: Members) -> None:
         answer = query(FakeServer(member, 1), member.name(1), with_tables=True)
         assert (answer.state, answer.facts.get("mute")) == ("Synced", None)
         assert member.inside(1, f"{scripts}; as_supervisor 'SELECT 7' 20") == "7"
-        ended = f"{scripts}; log_in_to_end /tmp/login; end_pausing /tmp/login 127.%:%"
+        ended = f"{scripts}; write_kill_login /tmp/login; close_idle_sessions /tmp/login 127.%:%"
         assert member.inside(1, ended) == "0", "a drain must not wait for the member's own sessions"
 
 

@@ -147,7 +147,7 @@ def test_each_permit_is_tried_once_and_the_last_one_creates_the_cluster(members:
         "[mysqld]\ndefault_time_zone = 'Europe/Berlin'\nenforce_storage_engine = InnoDB\n"
         "[mysql]\ninit-command = SET @chosen = 'by my.cnf'\n"
     )
-    members.start(1, more=["patience_script=10"])
+    members.start(1, more=["script_idle_timeout=10"])
     members.parked(1, "[v1 no-data]")
     members.inside(1, f"mkdir -p {DRAFT}/initdb.d")
     for name, text, words in REFUSED:

@@ -38,7 +38,7 @@ OPTIONS = EVERYTHING + server_options(
 @pytest.fixture(scope="module", params=["mariadb:10.11", "mariadb:11.8"])
 def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
     build_image(request.param)
-    limits = [f"slow_log_limit={LIMIT}", "slow_log_pace=1"]
+    limits = [f"slow_log_limit={LIMIT}", "slow_log_interval=1"]
     made = Members(scratch=tmp_path_factory.mktemp("logs"), image=request.param, settings=limits)
     (made.scratch / "user.cnf").write_text(OPTIONS)
     for members in closed_at_the_end(made, request):

@@ -136,7 +136,7 @@ def test_a_component_left_behind_parks_with_what_only_it_holds(torn: Members) ->
 
 def test_a_server_that_answers_nothing_is_started_again(members: Members) -> None:
     members.bootstrap(1, 2)
-    members.start(3, more=["patience_mute=5"])
+    members.start(3, more=["unresponsive_timeout=5"])
     members.synced(1, 2, 3)
     with Ledger(members, (1, 2)) as ledger:
         members.inside(3, "kill -STOP $(cat /run/mysqld/mysqld.pid)")

@@ -15,7 +15,7 @@ def three(peers: FakePeers) -> list[Shell]:
 
 def asked(shell: Shell) -> dict[str, dict[str, str]]:
     answers: dict[str, dict[str, str]] = {}
-    for line in shell.run("ask_all").splitlines():
+    for line in shell.run("query_all_peers").splitlines():
         words = dict(word.split("=", 1) for word in line.split()[1:])
         answers[words["member"]] = words
     return answers

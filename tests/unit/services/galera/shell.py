@@ -119,8 +119,8 @@ class Shell:
             "log_file": str(self.log),
             "secrets_dir": str(self.peers.root / "secrets"),
             "program_dir": str(SERVICE),
-            "stock_scripts": str(self.peers.root / "image"),
-            "ask_limit": "20",  # a busy machine is no reason to fail
+            "image_scripts_dir": str(self.peers.root / "image"),
+            "peer_timeout": "20",  # a busy machine is no reason to fail
         }
 
     def command(self, script: str) -> list[str]:

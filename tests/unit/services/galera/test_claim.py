@@ -20,7 +20,7 @@ def contends(shell: Shell, *answers: str, claims: bool = False) -> list[str]:
     return shell.run(
         f"{': >$claim_file; ' if claims else ''}"
         'older=10.0.0.9; declare -A silent_since=() refusals=(); status_of() { printf %s "$fake_status"; }; '
-        f"for fake_status in {quoted}; do an_older_one_serves && echo serves || echo not; done"
+        f"for fake_status in {quoted}; do older_member_serves && echo serves || echo not; done"
     ).splitlines()
 
 
@@ -55,8 +55,8 @@ def test_the_writer_yields_only_when_an_older_member_answers_200(
 
 def test_an_older_member_that_hangs_for_long_does_not_serve(shell: Shell) -> None:
     asked = "older=10.0.0.9; declare -A silent_since=() refusals=(); status_of() { :; }; SECONDS=10; "
-    asked += "an_older_one_serves && echo serves || echo not; SECONDS=20; "
-    asked += "an_older_one_serves && echo serves || echo not"
+    asked += "older_member_serves && echo serves || echo not; SECONDS=20; "
+    asked += "older_member_serves && echo serves || echo not"
     assert shell.run(asked).splitlines() == ["serves", "not"]
 
 
@@ -65,14 +65,14 @@ def test_across_datacenters_a_hanging_writer_is_waited_for_as_long_as_galera_wai
     shell: Shell, environment: dict[str, str], serves: str
 ) -> None:
     asked = "older=a; declare -A silent_since=([a]=0) refusals=(); status_of() { :; }; unset SECONDS; "
-    asked += "SECONDS=5; an_older_one_serves && echo serves || echo not"
+    asked += "SECONDS=5; older_member_serves && echo serves || echo not"
     assert shell.run(asked, **environment) == serves
 
 
 def test_older_members_are_polled_without_perl_too(shell: Shell) -> None:
     shell.peers.program("perl", "exit 127")
     output = shell.run(
-        "status_of() { printf 503; }; contend 10.0.0.9 & contender=$!; "
+        "status_of() { printf 503; }; contend_for_writer 10.0.0.9 & contender=$!; "
         'until [[ -e $claim_file ]]; do sleep 0.02; done; kill "$contender"'
     )
     assert output == "galera-swarm: This member is now the writer of the load balancers"
@@ -80,26 +80,26 @@ def test_older_members_are_polled_without_perl_too(shell: Shell) -> None:
 
 #: The answers of an older and a younger member are in `fake`. `turn SECOND` applies the rules.
 _TURNS = """
-unset SECONDS; older=old younger=young handover_began="" closer=""
+unset SECONDS; older=old younger=young handover_start="" closer_pid=""
 declare -A silent_since=() refusals=() unanswered_since=()
 declare -A fake=([old/]=503 [young/]=200 [old/reserved]=202 [young/reserved]=202)
 status_of() { printf %s "${fake[$1$2]}"; }
 say() { :; }
 kill_cut_sessions() { :; }
-see_off_writers() { printf 'closes '; }
-poll() { note_use 10.0.0.5 "$1; scur=$2/9; qcur=0"; note_asker 10.0.0.5 /writer "$3"; }
+close_writer_sessions() { printf 'closes '; }
+poll() { record_writer_port_use 10.0.0.5 "$1; scur=$2/9; qcur=0"; record_check 10.0.0.5 /writer "$3"; }
 turn() {
     SECONDS=$1; apply_writer_rules; wait
     [[ -s $reserved_file ]] || rm -f "$reserved_file"
     for name in cut writer reserved asked; do [[ ! -e $run_dir/$name ]] || break; done
     printf '%s ' "${name/asked/free}"
 }
-mkdir "$asked_dir"
+mkdir "$checks_dir"
 """
 _WRITER = ': >"$claim_file"; echo yes >"$reserved_file"; poll UP 2 200'
 _YIELDS = f"{_WRITER}; fake[old/]=200; turn 0"
 _RULES = {
-    "1: it cannot serve": ('note "$serves_file" "1 no read only"; turn 0', "free"),
+    "1: it cannot serve": ('note "$health_cache_file" "1 no read only"; turn 0', "free"),
     "1: it stalls": (f'{_WRITER}; note "$run_dir/stalled" "404 lock"; turn 0', "reserved"),
     "1: a client has locked it": (
         f'{_WRITER}; echo yes >"$run_dir/locked"; note "$run_dir/stalled" "404 paused"; turn 0',
@@ -111,7 +111,7 @@ _RULES = {
         "writer reserved",
     ),
     "1: it stops": (f'{_WRITER}; note "$drain_file" leaving; turn 0', "reserved"),
-    "1: its poll is being rewritten": (f'{_WRITER}; : >"$serves_file"; turn 0', "writer"),
+    "1: its poll is being rewritten": (f'{_WRITER}; : >"$health_cache_file"; turn 0', "writer"),
     "2: an older member serves": ("fake[old/]=200; turn 0", "free"),
     "3: only its readers leave": (f'{_WRITER}; note "$drain_file" handing-over; turn 0', "writer"),
     "4: it drains, and is the last": (
@@ -149,24 +149,24 @@ def test_the_rules_and_the_handover(shell: Shell, events: str, states: str) -> N
 
 
 _KEEPS_CLAIM = """
-is_asked_for_writes() { [[ -e $asked_dir/172.16.100.20-writer ]]; }
-keep_noting() { pause 600; }
-contend() { echo "contends with [$1]" >>"$run_dir/done"; : >"$claim_file"; pause 600; }
-end_sessions() { echo "ends $1" >>"$run_dir/done"; }
-keep_claim
+is_polled_for_writer() { [[ -e $checks_dir/172.16.100.20-writer ]]; }
+health_poll_loop() { pause 600; }
+contend_for_writer() { echo "contends with [$1]" >>"$run_dir/done"; : >"$claim_file"; pause 600; }
+close_sessions() { echo "ends $1" >>"$run_dir/done"; }
+routing_loop
 """
 
 
 @pytest.fixture
 def keeper(shell: Shell) -> Iterator[Shell]:
-    """A member whose keep_claim wakes only on a notification during the test."""
+    """A member whose routing_loop wakes only on a notification during the test."""
     for name in ("leavers", "asked"):
         (shell.run_dir / name).mkdir()
     (shell.run_dir / "done").touch()
     (shell.run_dir / "view_now").write_text(f"{UUID_A} {UUID_A}/{shell.name}/10.0.0.1:0\n")
     os.mkfifo(shell.run_dir / "news")
     kept = os.open(shell.run_dir / "news", os.O_RDWR)  # keeps notifications for a slow shell
-    environment = shell.environment() | {"patience_news": "600"}
+    environment = shell.environment() | {"wakeup_timeout": "600"}
     with subprocess.Popen(shell.command(_KEEPS_CLAIM), env=environment, start_new_session=True) as running:
         try:
             yield shell
@@ -204,7 +204,7 @@ def test_unread_notifications_do_not_pile_up(shell: Shell) -> None:
     """A full pipe would block notify, and with it the server."""
     os.mkfifo(shell.run_dir / "news")
     output = shell.run(
-        'tell_news; exec {held}<>"$run_dir/news"; for _ in {1..50}; do tell_news; done; '
+        'wake_routing_loop; exec {held}<>"$run_dir/news"; for _ in {1..50}; do wake_routing_loop; done; '
         'while read -r -t 0 -u "$held"; do read -r -u "$held"; echo news; done'
     )
     assert output == "news"

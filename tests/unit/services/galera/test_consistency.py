@@ -41,7 +41,7 @@ def vote_out(shell: Shell, sql: bytes = b"DROP VIEW v", ending: str = LOST) -> N
     for name in ("ibdata1", "grastate.dat", "shop/t.ibd"):
         (shell.data / name).parent.mkdir(exist_ok=True)
         (shell.data / name).write_text("old")
-    shell.run("record_vote")
+    shell.run("record_lost_vote")
 
 
 def incidents(shell: Shell) -> tuple[Incident, ...]:
@@ -51,7 +51,7 @@ def incidents(shell: Shell) -> tuple[Incident, ...]:
 @pytest.mark.parametrize("ending", [LOST, FAILED])
 def test_a_lost_vote_is_recorded_once(shell: Shell, ending: str) -> None:
     vote_out(shell, ending=ending)
-    assert shell.run("record_vote") == ""
+    assert shell.run("record_lost_vote") == ""
     (incident,) = incidents(shell)
     assert (incident.is_new, incident.data, incident.position) == (True, "pending", f"{UUID}:1022")
     assert incident.votes == "galera-1: success, galera-3: error 1141 4173"
@@ -105,7 +105,7 @@ def test_a_server_that_dies_before_the_vote_on_its_failure_gets_an_sst(
     (shell.run_dir / "progress").write_text(f"1 {position} pausing 3\n")
     shell.run("mark_inconsistent")
     assert not (shell.data / "galera-swarm-mark").exists(), "a running server may still win the vote"
-    shell.run(f"keep_last_poll {status}; record_vote")
+    shell.run(f"save_last_poll {status}; record_lost_vote")
     assert (shell.data / "galera-swarm-mark").exists() == is_marked
 
 
@@ -158,7 +158,7 @@ def test_metrics_escape_the_statement(shell: Shell) -> None:
 
 
 def with_free_kilobytes(free: int) -> str:
-    return f"df() {{ printf 'header\\nvolume 1000000 0 {free}\\n'; }}; keep_data_aside"
+    return f"df() {{ printf 'header\\nvolume 1000000 0 {free}\\n'; }}; move_data_aside"
 
 
 @pytest.mark.parametrize(("free", "is_kept"), [(500_000, True), (499_999, False)])

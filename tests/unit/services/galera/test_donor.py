@@ -22,20 +22,20 @@ OTHER = "eeeeeeee/galera-30/10.0.0.30:3306"
     ],
 )
 def test_the_member_at_the_joiners_address(shell: Shell, views: list[str], holder: str) -> None:
-    assert shell.run("holder_of 10.0.0.3", stdin="".join(f"{view}\n" for view in views)) == holder
+    assert shell.run("member_id_at 10.0.0.3", stdin="".join(f"{view}\n" for view in views)) == holder
 
 
 #: One check per second; the transfer with PID 7 lasts until it is killed.
 LOOKS = """
-gives_to="" result=""
-declare -A joiner_of=() gone_since=() asked_to_end=()
-given_transfers() {{ echo "7 {address}"; }}
-end_given_transfer() {{ printf '%s after %s s\\n' "$2" "$SECONDS"; }}
+current_joiner="" result=""
+declare -A joiner_of=() gone_since=() term_sent=()
+donor_transfers() {{ echo "7 {address}"; }}
+abort_donor_transfer() {{ printf '%s after %s s\\n' "$2" "$SECONDS"; }}
 unset SECONDS
 SECONDS=0
 while IFS= read -r views; do
     printf '%b' "$views" >"$run_dir/views"
-    consider_given_transfers
+    check_donor_transfers
     ((SECONDS += 1))
 done
 """
@@ -95,12 +95,12 @@ def test_an_aborted_transfers_script_cleans_up(shell: Shell, method: str, addres
     script = (
         SERVERS.format(start=GIVES.format(address=address)).replace("wsrep_sst_any", f"wsrep_sst_{method}")
         + """
-read -r pid to < <(given_transfers)
+read -r pid to < <(donor_transfers)
 echo "$to"
-end_given_transfer "$pid" TERM
+abort_donor_transfer "$pid" TERM
 wait "$pid" || echo "the server hears of it"
 cat "$run_dir/cleaned"
-given_transfers
+donor_transfers
 """
     )
     assert shell.run(f"{{ {script} }} 2>/dev/null").splitlines() == [
@@ -115,7 +115,7 @@ def test_what_a_joiner_receives_is_left_alone(shell: Shell) -> None:
     script = (
         SERVERS.format(start=start)
         + """
-given_transfers
+donor_transfers
 kill -KILL $(with_descendants <<<"$!")
 """
     )
@@ -173,18 +173,18 @@ def test_a_member_reports_the_transfer_that_it_gives(
 
 #: Checks a server that Galera considers a donor, at each second at which something may be due.
 STRANDED = """
-stranded_since=0
+stuck_since=0
 program() { echo fake_client; }
 timeout() { printf 'wsrep_local_recv_queue\\t%s\\nwsrep_local_state\\t%s\\n%s\\n' $sql_says; }
 status_of() { printf '%s' "$others_say"; }
 drain() { :; }
-somebody_is_outside() { "$outside"; }
-ask_all() { for phase in $peers; do echo "v1 member=m phase=$phase data=none"; done; }
+has_peer_outside_view() { "$outside"; }
+query_all_peers() { for phase in $peers; do echo "v1 member=m phase=$phase data=none"; done; }
 say() { :; }
-leave_to_vote() { echo "after $SECONDS s"; exit; }
+stop_for_election() { echo "after $SECONDS s"; exit; }
 unset SECONDS
 for SECONDS in 1 2 10 11 14 15 30; do
-    consider_stranding
+    check_stuck_donor
 done
 """
 VIEW = (
@@ -311,4 +311,4 @@ def test_during_an_upgrade_donors_of_the_same_series_are_preferred(
     shell: Shell, own: str, answers: list[str], donors: str
 ) -> None:
     (shell.run_dir / "server").write_text(f"{own}\n")
-    assert shell.run('donor_list "$(server_line)" -', stdin="".join(answers)) == donors
+    assert shell.run('donor_list "$(server_series)" -', stdin="".join(answers)) == donors

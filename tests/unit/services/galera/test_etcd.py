@@ -68,23 +68,23 @@ def test_a_missing_key_is_a_valid_response(client: Shell, etcd: FakeEtcd) -> Non
 
 
 def test_a_write_happens_only_if_its_comparisons_hold(client: Shell, etcd: FakeEtcd) -> None:
-    create = 'etcd_write "$(absent /k)" "$(put /k "a value")"'
+    create = 'etcd_txn "$(txn_absent /k)" "$(txn_put /k "a value")"'
     assert ask(client, etcd, create) == "yes"
     assert ask(client, etcd, create) == "no"
-    assert ask(client, etcd, 'etcd_write "$(equal /k another)" "$(drop /k)"') == "no"
+    assert ask(client, etcd, 'etcd_txn "$(txn_equal /k another)" "$(txn_delete /k)"') == "no"
     assert etcd.keys == {"/k": ("a value", "")}
-    assert ask(client, etcd, 'etcd_write "$(equal /k "a value")" "$(drop /k)"') == "yes"
+    assert ask(client, etcd, 'etcd_txn "$(txn_equal /k "a value")" "$(txn_delete /k)"') == "yes"
     assert etcd.keys == {}
 
 
 def test_a_lease_is_granted_kept_and_revoked(client: Shell, etcd: FakeEtcd) -> None:
     lease = ask(client, etcd, "etcd_grant 10")
     assert lease in etcd.leases
-    assert ask(client, etcd, f"etcd_keep {lease}; printf $?") == "0"
+    assert ask(client, etcd, f"etcd_renew {lease}; printf $?") == "0"
     ask(client, etcd, f"etcd_revoke {lease}")
-    assert ask(client, etcd, f"etcd_keep {lease}; printf $?") == "1"
+    assert ask(client, etcd, f"etcd_renew {lease}; printf $?") == "1"
     etcd.mute.add("/v3/lease/keepalive")
-    assert ask(client, etcd, f"etcd_keep {lease}; printf $?") == "2"
+    assert ask(client, etcd, f"etcd_renew {lease}; printf $?") == "2"
 
 
 def test_the_next_endpoint_is_asked_and_remembered(client: Shell, etcd: FakeEtcd) -> None:
@@ -129,7 +129,7 @@ def test_any_other_response_is_rejected(client: Shell, etcd: FakeEtcd, body: str
     etcd.body = body
     output = client.run(
         f"""{SOURCE}
-        for call in "etcd_values /a/" 'etcd_write "" "$(put /k v)"' "etcd_grant 10" "etcd_keep 7"; do
+        for call in "etcd_values /a/" 'etcd_txn "" "$(txn_put /k v)"' "etcd_grant 10" "etcd_renew 7"; do
             eval "$call"; echo "$?"
         done""",
         GALERA_ETCD=etcd.endpoint,
@@ -139,11 +139,11 @@ def test_any_other_response_is_rejected(client: Shell, etcd: FakeEtcd, body: str
 
 def test_an_error_status_is_rejected_whatever_its_body(client: Shell, etcd: FakeEtcd) -> None:
     etcd.body, etcd.status = f'{{{HEAD},"succeeded":true}}', 503
-    assert ask(client, etcd, 'etcd_write "" "$(put /k v)"') == "fails"
+    assert ask(client, etcd, 'etcd_txn "" "$(txn_put /k v)"') == "fails"
 
 
 def test_a_transaction_succeeds_only_if_etcd_confirms_it(client: Shell, etcd: FakeEtcd) -> None:
-    write = 'etcd_write "" "$(put /k v)"'
+    write = 'etcd_txn "" "$(txn_put /k v)"'
     for output, understood in {
         f'{{{HEAD},"succeeded":true,"responses":[{{"response_put":{{{HEAD}}}}}]}}': "yes",
         f"{{{HEAD}}}": "no",

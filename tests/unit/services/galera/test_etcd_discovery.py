@@ -48,7 +48,7 @@ class TestRegister:
     """What a member registers about itself."""
 
     def test_a_parked_member_registers_its_address_and_position(self, member: Shell, etcd: FakeEtcd) -> None:
-        do(member, etcd, "register")
+        do(member, etcd, "register_member")
         assert entry(etcd) == {
             "member": "galera-db-1",
             "address": "10.0.0.1",
@@ -59,26 +59,26 @@ class TestRegister:
         }
 
     def test_the_entry_expires_with_its_lease(self, member: Shell, etcd: FakeEtcd) -> None:
-        do(member, etcd, "register")
+        do(member, etcd, "register_member")
         lease = etcd.keys[f"{ROOT}/nodes/galera-db-1"][1]
         etcd.expire(lease)
         assert etcd.keys == {}
-        do(member, etcd, "register")
+        do(member, etcd, "register_member")
         assert etcd.keys[f"{ROOT}/nodes/galera-db-1"][1] not in ("", lease)
 
     def test_an_unchanged_entry_is_not_written_again(self, member: Shell, etcd: FakeEtcd) -> None:
-        do(member, etcd, "register; register")
+        do(member, etcd, "register_member; register_member")
         assert etcd.asked.count("/v3/kv/txn") == 1
         assert len(etcd.leases) == 1
 
     def test_a_deleted_entry_comes_back(self, member: Shell, etcd: FakeEtcd) -> None:
-        do(member, etcd, "register")
+        do(member, etcd, "register_member")
         etcd.keys.clear()
-        do(member, etcd, "register")
+        do(member, etcd, "register_member")
         assert entry(etcd)["state"] == "parked"
 
     def test_stopping_removes_the_entry(self, member: Shell, etcd: FakeEtcd) -> None:
-        do(member, etcd, "register; end_discovery")
+        do(member, etcd, "register_member; end_discovery")
         assert etcd.keys == {}
 
     @pytest.mark.parametrize(
@@ -88,14 +88,14 @@ class TestRegister:
         member.flavor = flavor
         (member.data / received).mkdir()
         (member.data / received / "ibdata1").write_bytes(b"x" * 70000)
-        do(member, etcd, "set_phase joining; register")
+        do(member, etcd, "set_phase joining; register_member")
         assert int(str(entry(etcd)["sst_bytes"])) >= 70000
 
     def test_a_running_member_registers_its_servers_state(
         self, peers: FakePeers, member: Shell, etcd: FakeEtcd
     ) -> None:
         peers.program("mariadb", r"printf 'wsrep_local_state_comment\tSynced\nwsrep_last_committed\t77\n'")
-        do(member, etcd, f'set_phase joining; note "$run_dir/status" "synced yes {UUID_A}"; register')
+        do(member, etcd, f'set_phase joining; note "$run_dir/status" "synced yes {UUID_A}"; register_member')
         seen = entry(etcd)
         assert (seen["state"], seen["uuid"], seen["seqno"]) == ("Synced", UUID_A, "77")
         assert etcd.keys[f"{ROOT}/uuid"] == (UUID_A, "")
@@ -114,7 +114,10 @@ class TestPeers:
                 separators=(",", ":"),
             )
             etcd.keys[f"{ROOT}/nodes/galera-db-{number}"] = (text, "")
-        assert do(member, etcd, "register; register; peer_addresses").split() == ["10.0.0.2", "10.0.0.3"]
+        assert do(member, etcd, "register_member; register_member; peer_addresses").split() == [
+            "10.0.0.2",
+            "10.0.0.3",
+        ]
 
     def test_malformed_entries_are_ignored(self, peers: FakePeers, member: Shell, etcd: FakeEtcd) -> None:
         peers.program("getent", "exit 2")
@@ -128,13 +131,13 @@ class TestPeers:
             )
         ):
             etcd.keys[f"{ROOT}/nodes/x{number}"] = (text, "")
-        assert do(member, etcd, "register; peer_addresses") == ""
+        assert do(member, etcd, "register_member; peer_addresses") == ""
 
     def test_without_etcd_dns_is_still_used(self, peers: FakePeers, member: Shell, etcd: FakeEtcd) -> None:
         peers.program("getent", "printf '10.0.0.3 STREAM\n'")
-        do(member, etcd, "register")
+        do(member, etcd, "register_member")
         etcd.status = 503
-        output = do(member, etcd, "register; peer_addresses")
+        output = do(member, etcd, "register_member; peer_addresses")
         assert "until it does, this member can join but not bootstrap" in output
         assert output.splitlines()[-1] == "10.0.0.3"
 
@@ -193,7 +196,7 @@ class TestOnce:
         self, member: Shell, etcd: FakeEtcd, what: str, mute: str
     ) -> None:
         etcd.mute.add(mute)
-        output = do(member, etcd, "register; " + CLAIM.format(claim=what, data="none", uuid="-"))
+        output = do(member, etcd, "register_member; " + CLAIM.format(claim=what, data="none", uuid="-"))
         assert "granted" not in output
         assert f"{ROOT}/initialized" not in etcd.keys
 
@@ -210,18 +213,22 @@ class TestOnce:
         assert (claim(member, etcd, f"claim_join {UUID_A}") == "granted") == granted
 
     def test_a_claim_ends_with_the_bootstrap(self, member: Shell, etcd: FakeEtcd) -> None:
-        do(member, etcd, f"set_phase bootstrapping; register; claim_bootstrap {UUID_A}; register")
+        do(
+            member,
+            etcd,
+            f"set_phase bootstrapping; register_member; claim_bootstrap {UUID_A}; register_member",
+        )
         assert f"{ROOT}/bootstrap" in etcd.keys
-        do(member, etcd, f'note "$run_dir/status" "synced yes {UUID_A}"; register')
+        do(member, etcd, f'note "$run_dir/status" "synced yes {UUID_A}"; register_member')
         assert f"{ROOT}/bootstrap" not in etcd.keys
         assert etcd.keys[f"{ROOT}/uuid"][0] == UUID_A
 
     def test_a_failed_bootstrap_releases_its_claim(self, member: Shell, etcd: FakeEtcd) -> None:
-        bootstrap = f"set_phase bootstrapping; register; claim_bootstrap {UUID_A}"
-        do(member, etcd, f"{bootstrap}; set_phase parked; register")
+        bootstrap = f"set_phase bootstrapping; register_member; claim_bootstrap {UUID_A}"
+        do(member, etcd, f"{bootstrap}; set_phase parked; register_member")
         assert f"{ROOT}/bootstrap" not in etcd.keys
 
     def test_the_recorded_uuid_is_never_overwritten(self, member: Shell, etcd: FakeEtcd) -> None:
         etcd.keys[f"{ROOT}/uuid"] = (UUID_B, "")
-        do(member, etcd, f'set_phase joining; note "$run_dir/status" "synced yes {UUID_A}"; register')
+        do(member, etcd, f'set_phase joining; note "$run_dir/status" "synced yes {UUID_A}"; register_member')
         assert etcd.keys[f"{ROOT}/uuid"][0] == UUID_B

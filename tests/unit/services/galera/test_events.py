@@ -31,7 +31,9 @@ from tests.unit.services.galera.shell import Shell
     ],
 )
 def test_which_member_runs_the_events(shell: Shell, runner: str, wanted: str, view: str, turn: str) -> None:
-    assert shell.run(f"events_turn {runner} {wanted} '{view}'; echo \"$turn\"", GALERA_MEMBER="m2") == turn
+    assert (
+        shell.run(f"choose_event_role {runner} {wanted} '{view}'; echo \"$role\"", GALERA_MEMBER="m2") == turn
+    )
 
 
 @pytest.mark.parametrize(
@@ -83,7 +85,7 @@ def test_the_configuration_counts_when_it_changed_and_when_the_cluster_starts(
     (shell.run_dir / "phase").write_text(f"{phase}\n")
     if noted:
         (shell.keep / "scheduler").write_text(f"{noted}\n")
-    assert shell.run('see_configuration; printf "%s" "$configured"') == configured
+    assert shell.run('load_scheduler_setting; printf "%s" "$configured"') == configured
     assert (shell.keep / "scheduler").read_text() == "ON\n"
 
 
@@ -92,7 +94,7 @@ def test_perconas_statements_hold_any_name(shell: Shell) -> None:
     shell.flavor = "percona/flavor"
     statement = "ALTER DEFINER = `a`@`%` EVENT `d`.`x``\\n\n%s$(id) ä` ENABLE"
     output = shell.run(
-        "ask_server() { answer=$'alter\\t1700000000\\tutf8mb4\\tutf8mb4_general_ci\\t'"
+        "run_events_sql() { answer=$'alter\\t1700000000\\tutf8mb4\\tutf8mb4_general_ci\\t'"
         f"{statement.encode().hex().upper()}$'\\n'; }}; alter_events as-registered"
     )
     assert f"\n{statement};\n" in output
@@ -100,7 +102,10 @@ def test_perconas_statements_hold_any_name(shell: Shell) -> None:
 
 
 def test_a_member_that_runs_no_events_leaves_at_once(shell: Shell) -> None:
-    assert shell.run("await_limit() { echo waits; }; leave_events; : >$runs_events; leave_events") == "waits"
+    assert (
+        shell.run("wait_until() { echo waits; }; hand_over_events; : >$runner_file; hand_over_events")
+        == "waits"
+    )
 
 
 def test_both_flavors_have_the_same_functions() -> None:
@@ -137,8 +142,8 @@ def test_events_are_coordinated_once_all_members_support_it(
     (shell.run_dir / "view_now").write_text(f"uuid-of-history {SECOND},{FIRST}\n")
     shell.peers.program("mariadb", "echo OFF")
     done = shell.run(
-        f"wished={switch} known=OFF pace=1; status_of() {{ printf {others_say}; }}; "
-        "follow_register() { echo register; }; ask_server() { echo $1; }; look_after_events",
+        f"scheduler_setting={switch} scheduler_state=OFF interval=1; status_of() {{ printf {others_say}; }}; "
+        "apply_register() { echo register; }; run_events_sql() { echo $1; }; coordinate_events",
         GALERA_MEMBER="m1",
     )
     assert [line[: len(begin)] for line, begin in zip(done.splitlines(), output, strict=True)] == output

@@ -9,8 +9,8 @@ from tests.unit.services.galera.peers import VIEW, asked, three
 from tests.unit.services.galera.shell import FakePeers, Shell
 from tests.unit.services.galera.tables import UUID_A, Answer
 
-ASK = 'ask_all >"$run_dir/answers"; '
-WIN = f'vote_attempt=$(new_id); {ASK} win_votes "$VOTERS" <"$run_dir/answers" && printf won'
+ASK = 'query_all_peers >"$run_dir/answers"; '
+WIN = f'vote_attempt=$(new_id); {ASK} collect_votes "$VOTERS" <"$run_dir/answers" && printf won'
 
 
 def test_every_peer_answers(peers: FakePeers) -> None:
@@ -38,15 +38,15 @@ def test_a_slow_peer_is_reached_with_a_longer_timeout(peers: FakePeers) -> None:
     with (peers.root / "peers" / two.address / "environment").open("a") as environment:
         environment.write("export busy=0.6\n")
     peers.program("sha256sum", 'sleep "${busy:-0}"; exec /usr/bin/sha256sum')
-    assert first.run("ask_limit=1; ask_all") == ""
-    assert " phase=failed " in first.run("set_ask_limit 600; ask_all")
+    assert first.run("peer_timeout=1; query_all_peers") == ""
+    assert " phase=failed " in first.run("set_peer_timeout 600; query_all_peers")
 
 
 @pytest.mark.parametrize(
     ("waited", "limit"), [(0, "2"), (4, "2"), (5, "3"), (39, "9"), (90, "20"), (4000, "20")]
 )
 def test_how_long_an_answer_may_take(shell: Shell, waited: int, limit: str) -> None:
-    assert shell.run(f'set_ask_limit {waited}; printf "%s" "$ask_limit"') == limit
+    assert shell.run(f'set_peer_timeout {waited}; printf "%s" "$peer_timeout"') == limit
 
 
 def test_without_the_token_nobody_learns_anything(peers: FakePeers) -> None:
@@ -73,14 +73,14 @@ def test_an_unsealed_request_gets_no_reply(shell: Shell, request_: str) -> None:
 
 
 def test_a_request_of_another_cluster_gets_no_reply(shell: Shell) -> None:
-    script = 'r="ask other galera-2 e - - n"; seal "request $r"; serve_request <<<"$r $sealed"'
+    script = 'r="ask other galera-2 e - - n"; sign "request $r"; serve_request <<<"$r $signature"'
     assert shell.run(script) == ""
     assert shell.run(script.replace("other", "test")).startswith("answer member=galera-1 ")
 
 
 def test_a_replayed_reply_is_rejected(peers: FakePeers) -> None:
     first, two, _ = three(peers)
-    script = 'r="ask test galera-1 e - - old"; seal "request $r"; serve_request <<<"$r $sealed"'
+    script = 'r="ask test galera-1 e - - old"; sign "request $r"; serve_request <<<"$r $signature"'
     reply = two.run(script)
     peers.program("socat", f"cat <<'END'\n{reply}\nEND")
     assert asked(first) == {}
@@ -96,8 +96,8 @@ def test_votes_of_all_are_won_and_shown(peers: FakePeers) -> None:
 def test_a_slow_disk_does_not_cost_a_vote(peers: FakePeers) -> None:
     """A vote request has a longer timeout than a plain query."""
     first, _, _ = three(peers)
-    ask = 'ask_peer() { echo "$2: $ask_limit" >&2; }'
-    script = f'{ask}; ask_limit=2; {{ _ask_vote "member=galera-2 epoch=2" 1; ask_peer - ask; }} 2>&1'
+    ask = 'query_peer() { echo "$2: $peer_timeout" >&2; }'
+    script = f'{ask}; peer_timeout=2; {{ _request_vote "member=galera-2 epoch=2" 1; query_peer - ask; }} 2>&1'
     assert first.run(script).splitlines() == ["vote: 8", "ask: 2"]
 
 
@@ -144,7 +144,9 @@ def test_a_refused_vote_has_a_reason(peers: FakePeers, make: str, reason: str) -
 
 def test_a_vote_is_bound_to_the_voters_epoch(peers: FakePeers) -> None:
     first, two, _ = three(peers)
-    script = WIN.replace("win_votes", f'printf "ffffffffffffffff\\n" >"{two.run_dir}/epoch"; win_votes')
+    script = WIN.replace(
+        "collect_votes", f'printf "ffffffffffffffff\\n" >"{two.run_dir}/epoch"; collect_votes'
+    )
     assert first.run(script, VOTERS="galera-2,galera-3") == ""
 
 
@@ -164,7 +166,7 @@ def test_candidates_at_the_same_moment_never_both_win(peers: FakePeers) -> None:
             (member.keep / "vote").unlink(missing_ok=True)
 
 
-REVIEW = f'promise=$(promised); {ASK} review_promise "$promise" <"$run_dir/answers"; promised'
+REVIEW = f'vote=$(current_vote); {ASK} release_obsolete_vote "$vote" <"$run_dir/answers"; current_vote'
 
 
 def test_a_promise_lasts_as_long_as_the_candidacy(peers: FakePeers) -> None:
@@ -197,12 +199,12 @@ def test_a_promise_given_again_in_the_meantime_stays(peers: FakePeers) -> None:
     assert first.run(WIN, VOTERS="galera-2,galera-3") == "won"
     (first.keep / "vote").unlink()
     script = REVIEW.replace(
-        "review_promise", 'printf "galera-1/%s/newer\\n" e >"$keep_dir/vote"; review_promise'
+        "release_obsolete_vote", 'printf "galera-1/%s/newer\\n" e >"$keep_dir/vote"; release_obsolete_vote'
     )
     assert two.run(script) == "galera-1/e/newer"
 
 
-def stepping_down(shell: Shell, answers: list[Answer], alone: int, absent: str = "") -> str:
+def should_step_down(shell: Shell, answers: list[Answer], alone: int, absent: str = "") -> str:
     """What galera-1 does after that many seconds without quorum."""
     me = Answer(
         member="galera-1", phase="nonprimary", data="unknown", view=tuple(VIEW.split(",")), view_seqno=10
@@ -211,7 +213,7 @@ def stepping_down(shell: Shell, answers: list[Answer], alone: int, absent: str =
     # A running server reports its cluster UUID.
     lines = [line.replace("data=unknown uuid=-", f"data=unknown uuid={UUID_A}") for line in lines]
     table = "\n".join(["self galera-1", f"absent {absent}", *lines]) + "\n"
-    return shell.run(f"stepping_down {alone}", stdin=table)
+    return shell.run(f"should_step_down {alone}", stdin=table)
 
 
 @pytest.mark.parametrize(
@@ -239,19 +241,19 @@ def test_when_a_member_without_quorum_stops_its_server(
         Answer(member=f"galera-{n}", phase=phase, data="unknown" if phase in runs else "position", seqno=5)
         for n, phase in others.items()
     ]
-    assert stepping_down(shell, answers, alone).split()[0] == answer
+    assert should_step_down(shell, answers, alone).split()[0] == answer
 
 
 def test_an_absent_member_is_not_waited_for(shell: Shell) -> None:
     parked = Answer(member="galera-2", seqno=5)
-    assert stepping_down(shell, [parked], 3).startswith("no")
-    assert stepping_down(shell, [parked], 3, absent="galera-3").startswith("yes")
+    assert should_step_down(shell, [parked], 3).startswith("no")
+    assert should_step_down(shell, [parked], 3, absent="galera-3").startswith("yes")
 
 
 def test_a_newer_view_decides_whom_a_member_without_quorum_waits_for(shell: Shell) -> None:
     """The others continued without it and without the third member; then they stopped."""
     later = Answer(member="galera-2", seqno=90, view=("galera-2",), view_seqno=80)
-    assert stepping_down(shell, [later], 3).startswith("yes")
+    assert should_step_down(shell, [later], 3).startswith("yes")
 
 
 def test_an_answer_never_mixes_two_epochs(shell: Shell) -> None:
@@ -274,7 +276,9 @@ def test_the_answering_side_waits_for_its_own_answer(peers: FakePeers) -> None:
     """A peer half-closes right after its request; by default socat would exit half a second later."""
     shell = peers.member("galera-1", "10.0.0.1")
     peers.program("socat", 'printf "%s\\n" "$@" >>"$run_dir/listened"; kill "$PPID"')
-    shell.run("exec 2>/dev/null; (keep_listening 4569 answer) || true")
+    shell.run("exec 2>/dev/null; (listen_forever 4569 answer) || true")
     words = (shell.run_dir / "listened").read_text().split()
     limits = {word[:2]: int(word[2:]) for word in words if word[:2] in {"-t", "-T"}}
-    assert min(limits["-t"], limits["-T"]) > int(shell.run('set_ask_limit 9999; printf "%s" "$ask_limit"'))
+    assert min(limits["-t"], limits["-T"]) > int(
+        shell.run('set_peer_timeout 9999; printf "%s" "$peer_timeout"')
+    )

@@ -22,10 +22,11 @@ def polled(shell: Shell, before: str, polls: list[str], others: str = "200", tic
     (shell.run_dir / "serves").write_text(f"{time.time_ns() // 1000} {before} earlier\n")
     (shell.run_dir / "server_pid").write_text(".\n")
     listen(shell)
-    fakes = f"others() {{ printf 'm %s\\n' {others}; }}; status_of() {{ echo $1; }}; note_progress() {{ :; }}"
+    fakes = f"other_members() {{ printf 'm %s\\n' {others}; }}; status_of() {{ echo $1; }}; "
+    fakes += "record_progress() { :; }"
     steps = [
-        f"look_at_service() {{ is=({poll}); }}; echo {'0 ' * 14}{ticks * n} >$run_dir/stat; "
-        "proc_dir=$run_dir note_service; cut -d ' ' -f 2 $serves_file"
+        f"poll_server() {{ server_vars=({poll}); }}; echo {'0 ' * 14}{ticks * n} >$run_dir/stat; "
+        "proc_dir=$run_dir update_health_cache; cut -d ' ' -f 2 $health_cache_file"
         for n, poll in enumerate(polls)
     ]
     return shell.run("; ".join([fakes, *steps])).split()
@@ -74,7 +75,7 @@ def test_a_member_without_a_login_yields_to_one_that_has_one(shell: Shell, other
 
 
 def test_it_returns_when_that_member_goes(shell: Shell) -> None:
-    others = "$((refused < 22 ? 200 : 503))"
+    others = "$((refused_polls < 22 ? 200 : 503))"
     assert polled(shell, "yes", [EXPIRED] * 22, others)[-2:] == ["no", "spare"]
 
 
@@ -92,7 +93,8 @@ def test_no_error_closes_the_port_of_a_server_that_listens(shell: Shell, error: 
     listen(shell)
     shell.peers.program("mariadb", _FAKE_CLIENT)
     (shell.run_dir / "monitor.cnf").write_text("user=unchanged\n")
-    script = "trap '' PIPE; note_service; cut -d ' ' -f 2 $serves_file; grep user= $run_dir/monitor.cnf"
+    script = "trap '' PIPE; update_health_cache; cut -d ' ' -f 2 $health_cache_file; "
+    script += "grep user= $run_dir/monitor.cnf"
     found = shell.run(script, proc_dir=str(shell.run_dir), ERROR=error, WORKS=works).split()
     assert found == (["spare", "user=unchanged"] if works == "nobody" else ["yes", f"user={works}"])
 

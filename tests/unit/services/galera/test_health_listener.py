@@ -195,12 +195,12 @@ def test_a_late_or_fragmented_request_blocks_no_other(listener: Listener, cut: i
 def test_an_image_that_lacks_a_perl_module_uses_socat(shell: Shell, tmp_path: Path, missing: str) -> None:
     if missing:
         (tmp_path / f"{missing}.pm").write_text("0;\n")
-    output = shell.run('as_mysql() { echo "$1"; exit; }; keep_answering_balancers', PERL5LIB=str(tmp_path))
+    output = shell.run('as_mysql() { echo "$1"; exit; }; serve_health_checks', PERL5LIB=str(tmp_path))
     assert output == ("socat" if missing else "perl")
 
 
 def test_a_killed_listener_returns_before_two_checks_fail(shell: Shell) -> None:
-    waits = shell.run('as_mysql() { :; }; pause() { echo "$1"; exit; }; keep_answering_balancers')
+    waits = shell.run('as_mysql() { :; }; pause() { echo "$1"; exit; }; serve_health_checks')
     assert float(waits) < 0.25, "fastinter of the writer's port (components/load_balancer/config.py)"
 
 

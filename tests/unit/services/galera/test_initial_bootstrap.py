@@ -30,8 +30,8 @@ class TestPermit:
     def test_a_failure_withdraws_the_permit_and_records_why(self, shell: Shell) -> None:
         permit(shell, "permit-1\ndigest\n")
         output = shell.run(
-            'see_permit; install_data() { failure="no room" && return 1; };'
-            'create_initial_data permit-1; echo "$?"; see_permit; noted "$run_dir/permit" none'
+            'load_permit; install_data() { failure="no room" && return 1; };'
+            'create_initial_data permit-1; echo "$?"; load_permit; noted "$run_dir/permit" none'
         )
         assert output.splitlines()[-2:] == ["1", "none"]
         assert "failed: no room" in output
@@ -44,7 +44,7 @@ class TestPermit:
     def test_a_kill_during_the_withdrawal_causes_no_retry(self, shell: Shell) -> None:
         permit(shell)
         (shell.keep / "birth" / "reason").write_text("no room\n")
-        assert shell.run('see_permit; noted "$run_dir/permit" none') == "none"
+        assert shell.run('load_permit; noted "$run_dir/permit" none') == "none"
         assert (shell.keep / "refused" / "reason").exists()
 
     def test_a_new_permit_after_a_failure_is_used(self, shell: Shell) -> None:
@@ -54,7 +54,7 @@ class TestPermit:
         permit(shell)
         found = "install_data() { :; }; run_init_scripts() { :; }"
         assert shell.run(
-            f'see_permit; {found}; create_initial_data "$(noted "$run_dir/permit")"; place_initial_data'
+            f'load_permit; {found}; create_initial_data "$(noted "$run_dir/permit")"; place_initial_data'
         ).endswith("(permit permit-1)")
         assert not (shell.keep / "refused").exists()
         assert (shell.data / "galera-swarm-birth").read_text() == "permit-1\n"
@@ -95,7 +95,7 @@ class TestScripts:
         if pack is lzma.compress and not shutil.which("xz"):
             pytest.skip("the members' images have xz, but this machine does not")
         (shell.data / "dump.sql").write_bytes(pack(b"SELECT 1;\n"))  # type: ignore[operator]
-        assert shell.run('unpacked "$data_dir/dump.sql"') == "SELECT 1;"
+        assert shell.run('decompress "$data_dir/dump.sql"') == "SELECT 1;"
 
     def test_a_dump_of_mysql_is_adapted_line_by_line(self, shell: Shell) -> None:
         (shell.data / "dump.sql").write_text(MYSQL)
@@ -169,9 +169,7 @@ class TestErrorMessages:
     @pytest.mark.parametrize("awk", [awk for awk in ("gawk", "mawk") if shutil.which(awk)])
     def test_passwords_are_masked(self, shell: Shell, output: str, shown: str | None, awk: str) -> None:
         (shell.peers.root / "secrets" / "galera_root_password").write_text("p'q\n")
-        assert shell.run(f'awk() {{ {awk} "$@"; }}; without_secrets', stdin=output + "\n") == (
-            shown or output
-        )
+        assert shell.run(f'awk() {{ {awk} "$@"; }}; mask_secrets', stdin=output + "\n") == (shown or output)
 
     def test_error_lines_are_preferred(self, shell: Shell) -> None:
         (shell.peers.root / "secrets" / "galera_root_password").write_text("geheim\n")

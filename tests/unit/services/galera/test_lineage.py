@@ -108,14 +108,14 @@ def test_a_joiner_learns_the_last_point_it_missed(
 ) -> None:
     (shell.keep / "lineage").write_text(own_lineage + "\n")
     answers = "".join(f"{PRIMARY}{lineage} view=-\n" for lineage in peer_lineages)
-    shell.run(f"learn_lineage {UUID_A}", stdin=answers)
+    shell.run(f"update_lineage {UUID_A}", stdin=answers)
     assert shell.run('noted "$keep_dir/lineage"') == learnt
 
 
 def test_a_lineage_is_learnt_only_from_a_primary_with_the_same_uuid(shell: Shell) -> None:
     (shell.keep / "lineage").write_text("5/aa\n")
     answers = f"{PRIMARY}5/aa,12/bb\n".replace("primary", "parked") + f"{PRIMARY}5/aa,12/bb\n"
-    shell.run(f"learn_lineage {UUID_B}", stdin=answers)
+    shell.run(f"update_lineage {UUID_B}", stdin=answers)
     assert shell.run('noted "$keep_dir/lineage"') == "5/aa"
 
 
@@ -123,9 +123,9 @@ def test_a_member_that_has_voted_meanwhile_does_not_join(peers: FakePeers) -> No
     """Its answers predate the vote, whose candidate may be bootstrapping by now."""
     shell = peers.member("galera-1", "10.0.0.1")
     grant = "grant_vote galera-2 ee aa $(noted $run_dir/epoch); "
-    refused = shell.run(f"seen=$(promised); {grant} vote_to_join $seen || printf ' stays'; phase")
+    refused = shell.run(f"seen=$(current_vote); {grant} begin_joining $seen || printf ' stays'; phase")
     assert refused == "granted staysparked"
-    assert shell.run("seen=$(promised); vote_to_join $seen || printf 'stays '; phase") == "joining"
+    assert shell.run("seen=$(current_vote); begin_joining $seen || printf 'stays '; phase") == "joining"
     assert shell.run(grant).startswith("not-now"), "and who joins gives no vote"
 
 
@@ -142,9 +142,8 @@ def test_a_member_that_was_away_never_counts_as_diverged(shell: Shell, steps: li
         script += f"seqno=$((seqno + {step})); lineage=$(lineage_with $lineage $seqno {number + 1:x}a)\n"
         if number == min(away, len(steps) - 1):
             script += "left=$lineage at=$seqno\n"
-    script += (
-        "lineage_parting $left $lineage && ((at > parting)) && printf '%s' $parting; printf ' %s' $lineage"
-    )
+    script += "find_lineage_fork $left $lineage && ((at > fork_seqno)) && printf '%s' $fork_seqno; "
+    script += "printf ' %s' $lineage"
     beyond, _, lineage = shell.run(script).partition(" ")
     if beyond:
         assert "/0," in lineage
@@ -181,7 +180,8 @@ def test_a_component_learns_the_point_of_its_promotion(
     own = primary(peers, 1, "5/aa")
     primary(peers, 2, theirs, view_seqno=their_view)
     left = own.run(
-        'learnt_in="" lessons=0 taught=-1 tick=1; learn_from_component primary; printf "%s" "$lessons"'
+        'lineage_view="" lineage_queries_left=0 lineage_seqno=-1 tick=1; sync_lineage primary; '
+        'printf "%s" "$lineage_queries_left"'
     )
     assert own.run('noted "$keep_dir/lineage"') == learnt
     assert left == ("0" if their_view == 13 else "4")
@@ -198,7 +198,7 @@ def test_a_new_primary_member_learns_only_from_its_own_component(
     """Two resumed members are Primary again and reach the promoted one, whose point is not theirs."""
     own = primary(peers, 1, "5/aa")
     primary(peers, 2, "5/aa,12/bb", view=view)
-    own.run("renew_tables() { :; }; action=join taught=-1; watch_change primary")
+    own.run("upgrade_tables_until_done() { :; }; action=join lineage_seqno=-1; on_phase_change primary")
     assert own.run('noted "$keep_dir/lineage"') == learnt
 
 
@@ -206,10 +206,10 @@ def test_a_slow_peer_is_asked_for_its_lineage_again_periodically(peers: FakePeer
     own = primary(peers, 1, "5/aa")
     primary(peers, 2, "5/aa,12/bb")
     asked = own.run("""
-        learnt_in="" lessons=0 taught=-1 asked=""
-        eval "really_$(declare -f ask_all)"
-        ask_all() { echo "$tick" >>"$run_dir/asked"; ((tick < 90)) || really_ask_all; }
-        for ((tick = 1; tick <= 180; tick++)); do learn_from_component primary; done
+        lineage_view="" lineage_queries_left=0 lineage_seqno=-1 asked=""
+        eval "really_$(declare -f query_all_peers)"
+        query_all_peers() { echo "$tick" >>"$run_dir/asked"; ((tick < 90)) || really_query_all_peers; }
+        for ((tick = 1; tick <= 180; tick++)); do sync_lineage primary; done
         paste -sd' ' "$run_dir/asked"
     """)
     assert asked == "1 2 3 4 30 60 90"
@@ -218,15 +218,15 @@ def test_a_slow_peer_is_asked_for_its_lineage_again_periodically(peers: FakePeer
 
 #: In a view with galera-3; then without quorum; then found by galera-1, which was promoted meanwhile.
 MERGED = """
-leave_to_vote() { echo left; }
-learnt_in="" lessons=0 taught=-1 tick=1 action=join
-learn_from_component primary
+stop_for_election() { echo left; }
+lineage_view="" lineage_queries_left=0 lineage_seqno=-1 tick=1 action=join
+sync_lineage primary
 LOST
 note "$keep_dir/view" "UUID 20 galera-1,galera-2"
 note "$run_dir/view_now" "UUID 20"
-renew_tables() { :; }
-watch_change primary >/dev/null
-learn_from_component primary
+upgrade_tables_until_done() { :; }
+on_phase_change primary >/dev/null
+sync_lineage primary
 """
 BEYOND = "5/aa,12/bb"
 

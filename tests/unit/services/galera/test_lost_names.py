@@ -45,7 +45,7 @@ def test_a_remembered_address_counts_for_whoever_answers_there(peers: FakePeers)
     (two.run_dir / "exchange_token").write_text("of another cluster\n")
     (first.keep / "peers" / "galera-9").write_text(f"{three_.address}\n")
     (first.keep / "peers" / "galera-8").write_text(f"{first.address}\n")
-    assert len(first.run("ask_all").splitlines()) == 1
+    assert len(first.run("query_all_peers").splitlines()) == 1
     assert set(asked(first)) == {"galera-3"}
 
 
@@ -66,7 +66,7 @@ def test_a_nameless_peer_outside_the_view_is_noticed_while_it_listens(peers: Fak
     first, _, three_ = acquainted(peers)
     view = ",".join(f"{UUID_B}/galera-{n}/10.0.0.{n}:0" for n in (1, 2))
     (first.run_dir / "view_now").write_text(f"{UUID_B} {view}\n")
-    look = "somebody_is_outside && echo outside"
+    look = "has_peer_outside_view && echo outside"
     assert first.run(look) == "outside"
     peers.cut(three_.address)
     assert first.run(look) == ""

@@ -57,7 +57,7 @@ def test_spare_memory(member: Shell, tmp_path: Path, files: dict[str, str], mega
 @pytest.mark.parametrize("account", ["reports", "", "a\"b\\ $(false) ] ü'"])
 def test_the_account_that_held_most_is_named(member: Shell, account: str) -> None:
     ended = f"ended\t30720\tshop\nended\t20480\t{account}\nended\t20480\t{account}\n"
-    member.run("note_ended_sessions", stdin=ended)
+    member.run("record_killed_sessions", stdin=ended)
     report = parse_report((member.run_dir / "incident").read_text())
     assert report.code == "memory-short"
     assert (
@@ -73,7 +73,5 @@ def test_a_kill_during_a_shortage_is_reported(
     member: Shell, status: int, short: str, is_reported: bool
 ) -> None:
     (member.run_dir / "memory_short").write_text(short)
-    assert (
-        "[v1 memory-killed]" in member.run(f"server_status={status}; note_killed_for_memory")
-    ) == is_reported
+    assert ("[v1 memory-killed]" in member.run(f"server_status={status}; record_memory_kill")) == is_reported
     assert (member.run_dir / "step_down").exists() == is_reported

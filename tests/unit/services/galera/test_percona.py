@@ -171,7 +171,7 @@ class TestPosition:
     def test_data_of_mariadb_is_not_touched(self, percona: Shell) -> None:
         with_data(percona, grastate(UUID_A, 7))
         (percona.data / "aria_log_control").touch()
-        assert percona.run(f'{FIND}; echo; echo "$why"').splitlines() == [
+        assert percona.run(f'{FIND}; echo; echo "$unknown_reason"').splitlines() == [
             "unknown - - 0",
             "the data belongs to MariaDB, which this image does not run: revert database.flavor",
         ]
@@ -185,7 +185,7 @@ class TestPosition:
 def test_data_of_mysql_is_not_touched_by_mariadb(shell: Shell) -> None:
     with_data(shell, grastate(UUID_A, 7))
     (shell.data / "mysql.ibd").touch()
-    assert "the data belongs to MySQL 8" in shell.run(f'{FIND}; echo; echo "$why"')
+    assert "the data belongs to MySQL 8" in shell.run(f'{FIND}; echo; echo "$unknown_reason"')
 
 
 class TestInitialBootstrap:
@@ -212,7 +212,7 @@ class TestInitialBootstrap:
         client(percona, f"cat >>'{percona.run_dir}/sql'")
         (percona.keep / "birth").mkdir()
         (percona.keep / "birth" / "accounts").write_text("shop 10.%\n")
-        percona.run('mkdir "$data_dir/new"; renew_accounts "$data_dir/new" statements_against_declared')
+        percona.run('mkdir "$data_dir/new"; recreate_accounts "$data_dir/new" drop_declared_accounts_sql')
         (served,) = calls(percona)
         assert "--skip-grant-tables" in served
         sql = (percona.run_dir / "sql").read_text().splitlines()
@@ -246,7 +246,7 @@ class TestWhatTheLogSays:
     )
     def test_reaching_a_primary_component_is_detected(self, percona: Shell, line: str, met: str) -> None:
         percona.log.write_text(f"{line}\n")
-        assert percona.run("met_primary && printf yes || printf no") == met
+        assert percona.run("has_reached_primary && printf yes || printf no") == met
 
     def test_the_seqno_of_a_view(self, percona: Shell) -> None:
         assert percona.run(f"logged_seqno {UUID_A} galera-1,galera-2", stdin=VIEW) == "4"
@@ -292,7 +292,7 @@ done
 
     def test_idle_sessions_are_closed_until_none_is_left(self, percona: Shell) -> None:
         percona.peers.program("mysql", self.CLIENT.format(run=percona.run_dir))
-        assert percona.run("end_idle login %:% 5 100") == "0"
+        assert percona.run("close_idle_for login %:% 5 100") == "0"
         sql = (percona.run_dir / "sql").read_text()
         assert "KILL CONNECTION 11; KILL CONNECTION 12; " in sql
         assert "p.time_ms >= 100 AND t.trx_id IS NULL" in sql
@@ -300,4 +300,4 @@ done
 
     def test_a_server_that_does_not_answer_is_reported(self, percona: Shell) -> None:
         percona.peers.program("mysql", "cat >/dev/null")
-        assert percona.run("end_idle login %:% 0 100 2>/dev/null") == ""
+        assert percona.run("close_idle_for login %:% 0 100 2>/dev/null") == ""

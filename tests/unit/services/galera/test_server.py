@@ -150,7 +150,7 @@ def test_logs_outside_the_volume_are_kept_in_it(shell: Shell, option: str, there
     places = {"root": shell.peers.root / "image", "data": shell.data}
     given = option.format(**places)
     shell.peers.program("my_print_defaults", f"echo '--{given}'")
-    shell.run(f"{there.format(**places) or ':'}; keep_logs; keep_logs")
+    shell.run(f"{there.format(**places) or ':'}; link_log_directories; link_log_directories")
     directory = Path(given.partition("=")[2]).parent
     assert directory.is_symlink() is is_kept
     if is_kept:

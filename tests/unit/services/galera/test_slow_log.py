@@ -11,7 +11,7 @@ def test_a_server_that_missed_the_flush_is_asked_until_it_has_reopened_the_log(s
         pause() { ((++turns <= 6)); }
         as_supervisor() { printf '1\\town.log\\n'; }
         reopen_slow_log() { echo "$1" >>"$run_dir/asked"; ((turns == 3)); }
-        turns=0; keep_slow_log; cat "$keep_dir/slow-log.1" "$run_dir/asked"
+        turns=0; slow_log_loop; cat "$keep_dir/slow-log.1" "$run_dir/asked"
         """
     )
     output, *rest = done.splitlines()

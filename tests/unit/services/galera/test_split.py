@@ -15,7 +15,7 @@ LEFT_TOO = primary("g3", view=TWO, lineage="7/aa")
 def judged(shell: Shell, me: str, *answers: Answer) -> str:
     """The judgement of member `me`, given these answers."""
     table = "\n".join([f"self {me}", "absent ", *(answer.line() for answer in answers)])
-    return shell.run("judge_split", stdin=table + "\n")
+    return shell.run("classify_split", stdin=table + "\n")
 
 
 def test_the_side_that_a_promotion_left_behind_stops(shell: Shell) -> None:
@@ -82,16 +82,16 @@ def test_a_member_with_a_doubtful_view_makes_no_judgement(shell: Shell, mine: An
 #: Consecutive checks, each of which prints its result.
 LOOKS = """
 split="" split_reported=""
-leave_to_vote() {{ echo left; exit; }}
-by_seniority() {{ echo 'g3 10.0.0.3'; }}
-everybody() {{ printf '%s\\n' {peers}; }}
-ask_all() {{ echo asked >&3; ((ask_limit <= 4)) || echo "waits $ask_limit s" >&2; }}
-judge_split() {{ cat >/dev/null; sed -n "${{look}}p" <<<'{words}'; }}
+stop_for_election() {{ echo left; exit; }}
+members_by_age() {{ echo 'g3 10.0.0.3'; }}
+all_member_addresses() {{ printf '%s\\n' {peers}; }}
+query_all_peers() {{ echo asked >&3; ((peer_timeout <= 4)) || echo "waits $peer_timeout s" >&2; }}
+classify_split() {{ cat >/dev/null; sed -n "${{look}}p" <<<'{words}'; }}
 look=0
 exec 3>"$run_dir/asked_count"
 for phase in {phases}; do
     ((++look))
-    consider_split "$phase"
+    check_split_brain "$phase"
 done
 """
 BEHIND, TORN = "behind g1 went on", "torn g1 Primary too"
@@ -133,8 +133,8 @@ def test_no_peer_is_queried_while_all_are_in_the_view(shell: Shell) -> None:
 def test_peers_outside_are_judged_by_one_view_even_if_it_changes_meanwhile(shell: Shell) -> None:
     alone, both = (",".join(f"{UUID_B}/g{n}/10.0.0.{n}:0" for n in range(1, last)) for last in (2, 3))
     (shell.run_dir / "view_now").write_text(f"{UUID_B} {alone}\n")
-    meanwhile = f"everybody() {{ echo 10.0.0.2; }}; view_now() {{ printf %s '{both}'; }}; "
-    assert shell.run(meanwhile + "somebody_is_outside && echo outside") == "outside"
+    meanwhile = f"all_member_addresses() {{ echo 10.0.0.2; }}; current_view() {{ printf %s '{both}'; }}; "
+    assert shell.run(meanwhile + "has_peer_outside_view && echo outside") == "outside"
 
 
 @pytest.mark.parametrize(
@@ -151,13 +151,15 @@ def test_a_member_that_misses_no_peer_looks_less_often(
     shell: Shell, sizes: str, outside: str, looked: str
 ) -> None:
     output = shell.run(
-        f"""split="" look=0; exec 3>&1; ask_all() {{ :; }}; judge_split() {{ cat >/dev/null; }}
-        by_seniority() {{ :; }}
-        everybody() {{ echo "$look" >&3; ((look == 1)) || for one in {outside}; do echo "$one"; done; }}
+        f"""split="" look=0; exec 3>&1; query_all_peers() {{ :; }}; classify_split() {{ cat >/dev/null; }}
+        members_by_age() {{ :; }}
+        all_member_addresses() {{
+            echo "$look" >&3; ((look == 1)) || for peer in {outside}; do echo "$peer"; done
+        }}
         for size in {sizes}; do
             ((++look))
             seq -s , "$size" >"$run_dir/view_now"
-            consider_split primary
+            check_split_brain primary
         done"""
     )
     assert output.split() == looked.split()

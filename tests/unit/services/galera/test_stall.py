@@ -18,19 +18,19 @@ STALLED = "applied=10 flow=pausing stalled=disk-full"
 EXAMINE = """
 read -ra left <<<"idle $samples"
 step=0
-pause() { [[ $1 != "$stall_pace" ]] || ((step + 1 < ${#left[@]} && ++step)); }
-sample_work() {
-    cause=${left[step]} desynced=${is_desynced-} commits=${is_committing-}
-    waiting=${queue-0} since_dump=${dump_seen-999}
+pause() { [[ $1 != "$stall_interval" ]] || ((step + 1 < ${#left[@]} && ++step)); }
+sample_activity() {
+    cause=${left[step]} desynced=${is_desynced-} has_commits=${is_committing-}
+    queue_length=${queue-0} since_dump=${dump_seen-999}
     [[ $cause != late ]] || return 2
     [[ $cause == work ]]
 }
-read_progress() { at=10 flow=$own_flow backlog=3; }
-ask_all() { cat "$run_dir/peers"; }
+read_progress() { polled_seqno=10 flow=$own_flow backlog=3; }
+query_all_peers() { cat "$run_dir/peers"; }
 set_reason() { [[ $2 == *UTC:* ]] || echo "$step: $(noted "$run_dir/stalled")$(tolerated)"; }
 tolerated() { [[ ! -e $run_dir/locked ]] || echo " tolerated"; }
 report() { :; }
-end_lock_holders() { echo "$step: sessions${1:+ $1}"; }
+kill_lock_holders() { echo "$step: sessions${1:+ $1}"; }
 relax_flow_control() { :; }
 is_provider_paused() { [[ -n ${is_paused-} ]]; }
 set_weight() { [[ -z ${refuses-} ]] && echo "$step: weight $1"; }
@@ -191,7 +191,7 @@ def test_a_locked_writer_takes_writes_but_no_readers(
 def test_a_member_that_becomes_the_writer_while_it_is_locked_yields(
     member: Shell, before: str, keeps: str
 ) -> None:
-    claims = 'hear_peers() { : >"$claim_file"; ahead=p0 able=1; }'
+    claims = 'survey_peers() { : >"$claim_file"; ahead=p0 applying=1; }'
     prelude = (
         f"{before}; {claims}; set_reason() {{ ! writes_wait_for_lock || echo keeps; }}; examine_stall 10"
     )
@@ -235,9 +235,9 @@ def test_peers_see_the_stall(member: Shell) -> None:
 def test_polls_start_no_process_without_a_suspicion(member: Shell, polls: str, examinations: int) -> None:
     (member.run_dir / "in_step").write_text("3\n")
     output = member.run(
-        f"examine_stall() {{ echo examines; }}; for poll in {polls}; do declare -A is=(); "
-        "[[ $poll == -* ]] || is=([wsrep_last_committed]=${poll%:*} [wsrep_received]=${poll#*:}); "
-        "note_progress; wait; ((${#is[@]} == 0)) || echo left; done"
+        f"examine_stall() {{ echo examines; }}; for poll in {polls}; do declare -A server_vars=(); "
+        "[[ $poll == -* ]] || server_vars=([wsrep_last_committed]=${poll%:*} [wsrep_received]=${poll#*:}); "
+        "record_progress; wait; ((${#server_vars[@]} == 0)) || echo left; done"
     )
     assert output.split() == ["examines"] * examinations
 
@@ -322,8 +322,10 @@ def test_a_member_without_space_is_examined_without_a_backlog(
 ) -> None:
     member.peers.free_space(kilobytes)
     (member.run_dir / "in_step").write_text("3\n")
-    poll = "declare -A is=([wsrep_last_committed]=10 [wsrep_received]=13); note_progress; wait"
-    assert member.run(f"examine_stall() {{ echo examines; }}; doubt_backlog; {poll}; {poll}") == output
+    poll = "declare -A server_vars=([wsrep_last_committed]=10 [wsrep_received]=13); record_progress; wait"
+    assert (
+        member.run(f"examine_stall() {{ echo examines; }}; reset_backlog_if_full; {poll}; {poll}") == output
+    )
 
 
 def test_a_sample_that_the_server_does_not_answer_in_time_proves_nothing(member: Shell) -> None:
@@ -334,10 +336,10 @@ def test_a_sample_that_the_server_does_not_answer_in_time_proves_nothing(member:
 def sampled(member: Shell, variables: str = "") -> str:
     (member.run_dir / "server_pid").write_text("100\n")
     return member.run(
-        'as_supervisor() { cat "$run_dir/rows"; }; declare -A ran=() switched=() was_runnable=(); '
+        'as_supervisor() { cat "$run_dir/rows"; }; declare -A cpu_time_of=() switches_of=() was_runnable=(); '
         f'flow=pausing disk_before="" desynced="" {variables}; '
-        f"proc_dir={member.peers.root}/proc0; sample_work; "
-        f"proc_dir={member.peers.root}/proc1; sample_work; "
+        f"proc_dir={member.peers.root}/proc0; sample_activity; "
+        f"proc_dir={member.peers.root}/proc1; sample_activity; "
         'case $? in 0) echo works ;; 1) echo "$cause" ;; *) echo unknown ;; esac'
     )
 
@@ -378,7 +380,7 @@ def test_a_member_joins_on_a_full_disk_only_to_replace_its_data(
 def test_a_member_that_stalls_again_and_again_waits_longer_each_time(shell: Shell) -> None:
     output = shell.run(
         "unset SECONDS; SECONDS=5 data=none; for s in 0 9 39 69 129 249 489 1100; do ((SECONDS += s));"
-        ': >"$run_dir/left_stalled"; count_stall; may_join; echo "$?:$((joins_from - SECONDS))"; done'
+        ': >"$run_dir/left_stalled"; count_stall; may_join; echo "$?:$((join_not_before - SECONDS))"; done'
     )
     assert output.split() == ["0:0", "1:30", "1:60", "1:120", "1:240", "1:480", "1:480", "0:0"]
 
@@ -394,7 +396,7 @@ def test_btrfs_on_a_mapped_device(shell: Shell, tmp_path: Path, name: str, works
         (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / path).write_text(text + "\n")
     places = {"proc_dir": str(tmp_path), "block_dir": str(tmp_path), "data_dir": "/v"}
-    assert shell.run("disk_before= on_disk=; disk_works; echo $?", **places) == works
+    assert shell.run("disk_before= waits_for_disk=; is_disk_active; echo $?", **places) == works
 
 
 def test_a_clock_that_was_set_back_does_not_delay_a_join(shell: Shell) -> None:

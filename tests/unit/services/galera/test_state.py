@@ -137,7 +137,7 @@ def test_a_table_that_was_filled_after_a_failed_write_counts(
         path.touch()
         os.utime(path, (second, second))
     recovers(shell, position(UUID_A, 42))
-    fake = f'setup_server() {{ echo {rows} >"$run_dir/copied_table"; }}'
+    fake = f'run_setup_server() {{ echo {rows} >"$run_dir/copied_table"; }}'
     assert shell.run(f"{fake}; {FLAW}") == f"position 42 {flaw}"
 
 
@@ -187,14 +187,16 @@ def test_a_restore_that_crashed_in_its_bootstrap_keeps_its_position(shell: Shell
 )
 def test_when_recovery_is_given_up(shell: Shell, saved: str, tries: int, phase: str, gives_up: bool) -> None:
     with_data(shell, saved)
-    output = shell.run(f"ask_all() {{ echo 'answer phase={phase} x'; }}; is_beyond_recovery {tries}; echo $?")
+    output = shell.run(
+        f"query_all_peers() {{ echo 'answer phase={phase} x'; }}; is_beyond_recovery {tries}; echo $?"
+    )
     assert (output == "0") == gives_up
 
 
 @pytest.mark.parametrize(
     ("before", "gives_up"),
     [
-        ("has_room() { false; }", False),
+        ("has_room_for_copy() { false; }", False),
         (f"record_event {NULL}:-1", False),
         (f'record_event {NULL}:-1; cd "$voted_out_dir"/*; touch acknowledged', True),
         (f"record_event {UUID_A}:7", True),
@@ -203,20 +205,22 @@ def test_when_recovery_is_given_up(shell: Shell, saved: str, tries: int, phase: 
 )
 def test_copies_of_damaged_data_do_not_fill_the_disk(shell: Shell, before: str, gives_up: bool) -> None:
     with_data(shell, ZERO)
-    output = shell.run(f"{before}; ask_all() {{ echo ' phase=primary '; }}; is_beyond_recovery 3; echo $?")
+    output = shell.run(
+        f"{before}; query_all_peers() {{ echo ' phase=primary '; }}; is_beyond_recovery 3; echo $?"
+    )
     assert (output == "0") == gives_up
 
 
 def test_recovery_resumes_if_the_cluster_stops_before_the_sst(shell: Shell) -> None:
     with_data(shell, ZERO)
     output = shell.run(f"""
-        eval "$(sed -n '/^settle_in()/,/^verdict_field()/p' "$program_dir/entrypoint")"
-        wait_for() {{ wait "$1"; }}; pause() {{ :; }}; see_permit() {{ :; }}; place_initial_data() {{ :; }}
+        eval "$(sed -n '/^recover_position()/,/^verdict_field()/p' "$program_dir/entrypoint")"
+        wait_for() {{ wait "$1"; }}; pause() {{ :; }}; load_permit() {{ :; }}; place_initial_data() {{ :; }}
         show_evidence() {{ echo "$data $uuid $seqno"; exit; }}
-        run_recovery() {{ :; }}; ask_all() {{ echo 'answer phase=primary x'; }}
-        settle_in >/dev/null; echo "$data"
-        run_recovery() {{ echo '{position(UUID_A, 42)}'; }}; ask_all() {{ :; }}
-        settle | tail -n 1
+        run_recovery() {{ :; }}; query_all_peers() {{ echo 'answer phase=primary x'; }}
+        recover_position >/dev/null; echo "$data"
+        run_recovery() {{ echo '{position(UUID_A, 42)}'; }}; query_all_peers() {{ :; }}
+        choose_action | tail -n 1
     """)
     assert output.splitlines() == ["lost", f"position {UUID_A} 42"]
 
@@ -265,7 +269,7 @@ def test_new_data_that_crashed_before_its_first_write(shell: Shell) -> None:
 def test_two_uuids_in_one_volume(shell: Shell) -> None:
     with_data(shell, grastate(UUID_A, -1))
     recovers(shell, position(UUID_B, 42))
-    assert shell.run(FIND + '; printf "|%s" "$why"').startswith("unknown - - 0|")
+    assert shell.run(FIND + '; printf "|%s" "$unknown_reason"').startswith("unknown - - 0|")
 
 
 def test_a_failed_recovery_is_not_a_null_position(shell: Shell) -> None:

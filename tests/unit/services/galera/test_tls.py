@@ -83,7 +83,9 @@ def test_clients_without_tls_are_refused_once_both_files_agree(
     asked = shell.peers.root / "asked"
     shell.peers.program("mariadb", f'printf "%s\\n" "${{@: -1}}" >>{asked}')
     (shell.peers.root / "secrets" / "galera_root_password").write_text("r\n")
-    output = shell.run("demand_tls; demand_tls", GALERA_TLS_CLIENTS=clients, tls_dir=str(laid))
+    output = shell.run(
+        "apply_tls_requirement; apply_tls_requirement", GALERA_TLS_CLIENTS=clients, tls_dir=str(laid)
+    )
     wanted = "SET GLOBAL require_secure_transport = ON\n" if demand == "ON" else ""
     assert (asked.read_text() if asked.exists() else "") == wanted
     assert output.count("Refusing clients without TLS") == bool(wanted)

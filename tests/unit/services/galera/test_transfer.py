@@ -59,7 +59,7 @@ def test_sst_progress_is_reported(shell: Shell, flavor: str, received: str) -> N
     shell.flavor = flavor
     (shell.data / received).mkdir()
     (shell.data / received / "ibdata1").write_bytes(b"x" * 700_000)
-    output = shell.run("tell_transfer")
+    output = shell.run("report_sst_progress")
     assert output.startswith("galera-swarm: SST: ")
     assert 683 <= int(output.split()[2]) < 1000, output
 
@@ -69,7 +69,7 @@ def test_no_progress_is_reported_without_an_sst(shell: Shell, flavor: str, recei
     shell.flavor = flavor
     for other in LEFT - {received}:
         (shell.data / other).mkdir()
-    assert shell.run("tell_transfer") == ""
+    assert shell.run("report_sst_progress") == ""
 
 
 def test_the_pid_file_of_a_killed_sst_is_removed(shell: Shell) -> None:

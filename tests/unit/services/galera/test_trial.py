@@ -11,7 +11,7 @@ STAMP = "2026-12-18 17:51:35 0"
 # A fake server that starts with a prefix of the user's file. Each fault has the line that causes it, the line
 # that cures it, and its message.
 SERVER = """
-starts() {
+server_starts_with() {
     local comes goes error
     while IFS='|' read -r comes goes error; do
         (($1 < comes || $1 >= goes)) || { echo "$error" >"$run_dir/errors" && return 1; }
@@ -54,7 +54,7 @@ def output_of(shell: Shell, script: str, *log: str) -> list[str]:
 )
 def test_the_offending_line(shell: Shell, lines: int, faults: list[str], refused: int) -> None:
     (shell.run_dir / "faults").write_text("".join(f"{fault}\n" for fault in faults))
-    script = f"{SERVER} starts {lines} || kind=$(kind_of_error); first_refused {lines}"
+    script = f"{SERVER} server_starts_with {lines} || kind=$(kind_of_error); first_refused_line {lines}"
     assert output_of(shell, script) == [str(refused)]
 
 
@@ -110,14 +110,14 @@ def test_the_offending_line(shell: Shell, lines: int, faults: list[str], refused
     ],
 )
 def test_the_errors_of_a_log(shell: Shell, log: list[str], words: list[str]) -> None:
-    assert output_of(shell, "errors 1", *log) == words
+    assert output_of(shell, "extract_errors 1", *log) == words
 
 
 def test_of_a_server_that_starts_only_errors_are_reported(shell: Shell) -> None:
     warning, note = f"{STAMP} [Warning] a", f"{STAMP} [Note] b"
     error = "Could not use /x/slow.log for logging (error 2)."
-    assert output_of(shell, "errors 0", warning, f"{STAMP} [ERROR] {error}", note) == [error]
-    assert output_of(shell, "errors 0", warning, note) == []
+    assert output_of(shell, "extract_errors 0", warning, f"{STAMP} [ERROR] {error}", note) == [error]
+    assert output_of(shell, "extract_errors 0", warning, note) == []
 
 
 @pytest.mark.parametrize(
@@ -132,4 +132,4 @@ def test_of_a_server_that_starts_only_errors_are_reported(shell: Shell) -> None:
     ],
 )
 def test_a_full_disk_or_a_timeout_is_no_rejection(shell: Shell, output: str, is_none: bool) -> None:
-    assert output_of(shell, 'grep -cE "$no_verdict" || :', output) == [str(int(is_none))]
+    assert output_of(shell, 'grep -cE "$inconclusive_errors" || :', output) == [str(int(is_none))]

@@ -30,11 +30,11 @@ def test_tables_fit_servers_of_their_release_series(
 ) -> None:
     (shell.run_dir / "server").write_text(f"{server}\n")
     has_tables(shell, tables, unfinished=unfinished)
-    assert shell.run('see_tables; cat "$run_dir/tables"') == word
+    assert shell.run('check_system_tables; cat "$run_dir/tables"') == word
 
 
 def test_the_member_becomes_healthy_once_they_fit(shell: Shell) -> None:
-    script = 'note_synced; ls "$run_dir" | grep -c once_synced'
+    script = 'record_synced; ls "$run_dir" | grep -c once_synced'
     (shell.run_dir / "tables").write_text("behind\n")
     assert shell.run(f"{script} || :") == "0"
     (shell.run_dir / "tables").write_text("fit\n")
@@ -48,7 +48,7 @@ def test_a_failure_is_reported_with_the_number_of_its_tries(shell: Shell) -> Non
         upgrade_tables() { failure=$'ERROR 1114\\nis full'; return 1; }
         say() { :; }
         pause() { cat "$run_dir/tables"; ((++pauses < 4)) || exit 0; }
-        renew_tables
+        upgrade_tables_until_done
     """
     (shell.run_dir / "tables").write_text("behind\n")
     expected = [f"failed {tries} ERROR 1114; is full" for tries in (3, 4)]
@@ -62,8 +62,8 @@ def test_a_member_that_becomes_primary_again_starts_no_concurrent_upgrade(shell:
         server_pid=$$ action=bootstrap
         upgrade_tables() { echo begins; sleep 0.5; echo ends; }
         load_time_zones() { :; }
-        watch_change primary
-        watch_change primary
+        on_phase_change primary
+        on_phase_change primary
         wait
     """
     output = shell.run(script).splitlines()

@@ -183,33 +183,33 @@ def test_a_view_that_cannot_be_written_is_forgotten_rather_than_left_stale(shell
 def test_the_start_of_the_last_run_of_views(
     shell: Shell, seen: list[tuple[str, int]], position: tuple[str, int], first: str
 ) -> None:
-    script = "".join(f"note_quiet {uuid} {seqno}; " for uuid, seqno in seen)
-    assert shell.run(f"{script} read_quiet {position[0]} {position[1]}; echo $quiet") == first
+    script = "".join(f"record_view_run {uuid} {seqno}; " for uuid, seqno in seen)
+    assert shell.run(f"{script} read_view_run {position[0]} {position[1]}; echo $quiet") == first
 
 
 def test_only_notified_views_count_towards_a_run(shell: Shell) -> None:
     for names, seqno in (("galera-1,galera-2", 9), ("galera-1", 10)):
         logged(shell, view(names, seqno))
         notify(shell, names)
-    assert shell.run(f"read_quiet {UUID_A} 10; echo $quiet") == "9"
+    assert shell.run(f"read_view_run {UUID_A} 10; echo $quiet") == "9"
 
 
 @pytest.mark.parametrize(("position", "first"), [(8, "-"), (10, "-"), (11, "9")])
 def test_views_lost_from_the_data_do_not_cover_reused_seqnos(shell: Shell, position: int, first: str) -> None:
     """A bootstrap from before views that a power cut took from the data; no view is recorded afterwards."""
-    shell.run(f"for n in 9 10 11; do note_quiet {UUID_A} $n; done; extend_lineage {UUID_A} {position}")
-    assert shell.run(f"read_quiet {UUID_A} 11; echo $quiet") == first
+    shell.run(f"for n in 9 10 11; do record_view_run {UUID_A} $n; done; extend_lineage {UUID_A} {position}")
+    assert shell.run(f"read_view_run {UUID_A} 11; echo $quiet") == first
 
 
 def test_a_parked_member_waits_for_those_that_continued_without_it(shell: Shell) -> None:
     shell.rest(seqno=16, uuid=UUID_A, view="galera-1,galera-2", view_seqno=13)
-    ahead = f"note_ahead {UUID_A} galera-2,galera-3; own_answer"
+    ahead = f"record_members_ahead {UUID_A} galera-2,galera-3; own_answer"
     assert " view=galera-1,galera-2,galera-3 " in shell.run(ahead)
     (shell.run_dir / "phase").write_text("joining\n")
     (shell.run_dir / "status").write_text(f"synced yes {UUID_A}\n")
     assert " view=galera-1,galera-2 " in shell.run("own_answer"), "a server that runs tells its own"
     (shell.run_dir / "phase").write_text("parked\n")
-    assert " view=galera-1,galera-2 " in shell.run(f"note_ahead {UUID_B} galera-3; own_answer")
+    assert " view=galera-1,galera-2 " in shell.run(f"record_members_ahead {UUID_B} galera-3; own_answer")
     assert " view=galera-1,galera-2 " in shell.run(f"extend_lineage {UUID_A} 16; {ahead.split(';')[1]}")
 
 
@@ -219,9 +219,9 @@ def test_discarding_data_forgets_its_view(shell: Shell, discard: str) -> None:
     (shell.run_dir / "answers").write_text(f"answer member=galera-2 phase=primary data=- uuid={UUID_A} x=-\n")
     (shell.data / "galera.cache").touch()
     shell.run(f"""
-        parts='/^prepare_join()/,/^}}/p; /^primary_history()/p; /^verdict_field()/p'
+        parts='/^prepare_join()/,/^}}/p; /^primary_cluster_uuid()/p; /^verdict_field()/p'
         eval "$(sed -n "$parts" "$program_dir/entrypoint")"
-        note_ahead {UUID_A} galera-2
+        record_members_ahead {UUID_A} galera-2
         data=position flaw=no uuid={UUID_A} seqno=16 position={UUID_A}:16
         verdict=$'verdict=join\nlineage=12/aa\ndiscard={discard}'
         prepare_join
@@ -241,13 +241,13 @@ def test_a_joiners_view_includes_a_primary_member(shell: Shell, view: str, widen
 
 def test_a_view_has_room_on_a_full_volume(shell: Shell) -> None:
     """The reserve is freed for the write, and created again at the next start."""
-    shell.run("keep_reserve")
+    shell.run("reserve_disk_space")
     (shell.keep / "view").write_text(f"{UUID_A} 1 galera-1\n")
     shell.peers.program("mv", f'[[ ! -e {shell.keep}/reserve ]] && exec /usr/bin/mv "$@"')
     shell.run(f"record_view {UUID_A} galera-1,galera-2 5")
     assert recorded(shell) == f"{UUID_A} 5 galera-1,galera-2"
     assert not (shell.keep / "reserve").exists()
-    shell.run("keep_reserve")
+    shell.run("reserve_disk_space")
     assert (shell.keep / "reserve").stat().st_size == 65536
 
 
@@ -259,7 +259,7 @@ def test_failed_writes_leave_no_temporary_files(shell: Shell) -> None:
 
 def test_a_running_member_reports_a_full_volume(shell: Shell) -> None:
     shell.peers.free_space(0)
-    assert shell.run("tell_room") == "galera-swarm: the data volume has only 0 KiB left [v1 disk-low]"
+    assert shell.run("report_low_disk") == "galera-swarm: the data volume has only 0 KiB left [v1 disk-low]"
 
 
 @pytest.mark.parametrize(

@@ -21,15 +21,15 @@ SILENCES = [
 
 #: Uses a fake clock, and no answer times out.
 LOOKS = """
-patience_mute=60 mute_since=0 stopped=""
-leave_to_vote() { stopped=yes; }
+unresponsive_timeout=60 unresponsive_since=0 stopped=""
+stop_for_election() { stopped=yes; }
 unset SECONDS
 SECONDS=100
 timeout() { shift; "$@"; }
-ask_all() { echo '{peers}'; }
+query_all_peers() { echo '{peers}'; }
 for phase in {phases}; do
     if [[ $phase == [0-9]* ]]; then ((SECONDS += phase)) && continue; fi
-    consider_mute "$phase"
+    check_unresponsive "$phase"
     ((SECONDS += 20))
 done
 echo "stopped=$stopped"
@@ -131,15 +131,15 @@ def test_a_container_is_healthy_from_its_start_or_once_synced(
     )
 
 
-#: `consider_giving_up` every four seconds for more than a minute, and once more after some.
+#: `check_join_abandoned` every four seconds for more than a minute, and once more after some.
 TICKS = """
-server_pid=0 doubts=0 doubtful_since=0
+server_pid=0 failed_checks=0 no_primary_since=0
 unset SECONDS
 SECONDS=100
-ask_all() {{ echo '{answers}'; }}
+query_all_peers() {{ echo '{answers}'; }}
 kill() {{ echo "killed after $((SECONDS - 100)) s"; exit; }}
 for tick in {{1..18}}; do
-    consider_giving_up
+    check_join_abandoned
     ((SECONDS += tick < 17 ? 4 : 92))
 done
 """
@@ -210,8 +210,8 @@ ABORTED = "WSREP: 1.0 (galera-2): State transfer to -1.-1 (left the group) faile
 )
 def test_a_joiner_whose_transfer_was_dropped_joins_again(shell: Shell, log: str, ends: str) -> None:
     shell.log.write_text(log)
-    ticks = TICKS.format(answers="").replace("consider_giving_up", "consider_joining_again")
-    assert shell.run(f"void_since=0\n{ticks}").splitlines()[-1:] == ([ends] if ends else [])
+    ticks = TICKS.format(answers="").replace("check_join_abandoned", "check_aborted_transfer")
+    assert shell.run(f"aborted_since=0\n{ticks}").splitlines()[-1:] == ([ends] if ends else [])
 
 
 def component(index: int, primary: str = "yes") -> str:
@@ -236,13 +236,13 @@ QUORUM = "WSREP: Quorum results:\n"
 )
 def test_a_joiner_ends_a_state_exchange_that_hangs(shell: Shell, log: str, meanwhile: str, ends: str) -> None:
     shell.log.write_text(log)
-    tick = f"consider_hung_exchange; ((tick != 10)) || echo '{meanwhile}' >>$log_file"
-    ticks = TICKS.format(answers="").replace("consider_giving_up", tick)
+    tick = f"check_state_exchange; ((tick != 10)) || echo '{meanwhile}' >>$log_file"
+    ticks = TICKS.format(answers="").replace("check_join_abandoned", tick)
     assert shell.run(f"exchange=\n{ticks}").splitlines()[-1:] == ([ends] if ends else [])
 
 
 @pytest.mark.parametrize(("log", "given"), [("nothing", "10"), ("mariadbd: Normal shutdown", "unlimited")])
 def test_a_shutdown_over_sql_gets_time_to_flush_pages(shell: Shell, log: str, given: str) -> None:
     shell.log.write_text(f"WSREP: Shifting OPEN -> CLOSED (TO: 3)\n{log}\n")
-    output = shell.run('leave_to_vote() { echo "given ${1:-unlimited} s"; }; consider_restarting')
+    output = shell.run('stop_for_election() { echo "given ${1:-unlimited} s"; }; check_left_cluster')
     assert output.splitlines()[-1] == f"given {given} s"

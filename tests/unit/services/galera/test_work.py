@@ -9,7 +9,7 @@ from tests.unit.services.galera.shell import Shell
 
 #: A fake /proc, whose one process uses $TICKS and $BYTES between two samples.
 FAKE_PROCESS = r"""
-proc_dir=$run_dir/proc computing=0
+proc_dir=$run_dir/proc cpu_only_samples=0
 declare -A bytes_of=() ticks_of=()
 mkdir -p "$proc_dir/7" && echo "$NAME" >"$proc_dir/7/comm"
 for ((n = 1000; n <= 1000 + SAMPLES; n++)); do
@@ -58,7 +58,7 @@ server_pid=7 clock=0
 : >"$run_dir/was_primary"
 pause() { ((clock += $1, clock > WORKS)) || echo "$((clock / 10))" >"$worked_file"; }
 kill() { ((clock < 1000)) && if [[ $1 == -KILL ]]; then echo "killed at $clock" && exit; fi; }
-leave_to_vote
+stop_for_election
 echo exited
 """
 

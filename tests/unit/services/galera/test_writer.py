@@ -12,7 +12,7 @@ THIRD = "6a8eae43-e5b1-11f1-a31f-ba66fdf77324/m2/172.16.100.7:3306"
 
 @pytest.mark.parametrize("members", [f"{FIRST},{SECOND},{THIRD}", f"{THIRD},{SECOND},{FIRST}"])
 def test_members_are_sorted_by_the_time_of_joining(shell: Shell, members: str) -> None:
-    assert shell.run(f"by_seniority {members}").splitlines() == [
+    assert shell.run(f"members_by_age {members}").splitlines() == [
         "m3 172.16.100.9",
         "m1 172.16.100.4",
         "m2 172.16.100.7",
@@ -20,7 +20,7 @@ def test_members_are_sorted_by_the_time_of_joining(shell: Shell, members: str) -
 
 
 def test_malformed_members_are_left_out(shell: Shell) -> None:
-    assert shell.run(f"by_seniority '-,nonsense,{SECOND}'") == "m1 172.16.100.4"
+    assert shell.run(f"members_by_age '-,nonsense,{SECOND}'") == "m1 172.16.100.4"
 
 
 @pytest.mark.parametrize(
@@ -39,9 +39,9 @@ def test_seniors_and_others_of_a_member(
     shell: Shell, member: str, seniors: list[str], others: list[str]
 ) -> None:
     (shell.run_dir / "view_now").write_text(f"uuid-of-history {THIRD},{SECOND},{FIRST}\n")
-    assert shell.run("seniors", GALERA_MEMBER=member).splitlines() == seniors
-    assert shell.run("others", GALERA_MEMBER=member).splitlines() == others
-    assert shell.run("juniors", GALERA_MEMBER=member).splitlines() == others[len(seniors) :]
+    assert shell.run("older_members", GALERA_MEMBER=member).splitlines() == seniors
+    assert shell.run("other_members", GALERA_MEMBER=member).splitlines() == others
+    assert shell.run("younger_members", GALERA_MEMBER=member).splitlines() == others[len(seniors) :]
 
 
 @pytest.mark.parametrize(
@@ -75,15 +75,15 @@ def test_the_health_check_response(shell: Shell, path: str, notes: dict[str, str
 
 def test_each_poll_is_recorded_with_its_status(shell: Shell) -> None:
     (shell.run_dir / "asked").mkdir()
-    assert shell.run("is_asked_for_writes && echo asked || echo not") == "not"
+    assert shell.run("is_polled_for_writer && echo asked || echo not") == "not"
     answer(shell, "/writer", writer="")
-    assert shell.run("askers").split()[-1] == "200"
+    assert shell.run("recent_checks").split()[-1] == "200"
     assert shell.run("all_notified && echo all || echo not") == "not"
     answer(shell, "/writer", writer="", draining="leaving")
     assert shell.run("all_notified && echo all || echo not") == "all"
     for note in (shell.run_dir / "asked").iterdir():
         note.write_text("1 404\n")
-    assert shell.run("is_asked_for_writes && echo asked || echo not") == "not"
+    assert shell.run("is_polled_for_writer && echo asked || echo not") == "not"
 
 
 def test_without_load_balancers_a_drain_does_not_wait(shell: Shell) -> None:
@@ -96,7 +96,10 @@ def test_a_leaving_load_balancer_has_only_its_own_sessions_closed(shell: Shell) 
         (shell.run_dir / name).mkdir()
     answer(shell, "/writer", writer="")
     assert answer(shell, "/leaving") == "202 closing the sessions of this load balancer"
-    done = shell.run('end_sessions() { echo "ended $1"; }; see_off_leavers; wait; see_off_leavers; wait')
+    done = shell.run(
+        'close_sessions() { echo "ended $1"; }; '
+        "drain_stopping_balancers; wait; drain_stopping_balancers; wait"
+    )
     assert done == "ended 172.16.100.20:%"
     assert (shell.run_dir / "asked" / "172.16.100.20-writer").exists(), "it needs a writer if it reopens"
 
@@ -131,7 +134,9 @@ def test_one_late_poll_is_tolerated_and_a_full_member_is_healthy(
     found = []
     for look in looks:
         (shell.run_dir / "sql-output").write_text(output[look])
-        shell.run("trap '' PIPE; note_service", proc_dir=str(shell.run_dir))  # as keep_noting has it
+        shell.run(
+            "trap '' PIPE; update_health_cache", proc_dir=str(shell.run_dir)
+        )  # as health_poll_loop has it
         found.append((shell.run_dir / "serves").read_text().split()[1])
     assert found == words
 
@@ -150,10 +155,11 @@ def test_one_client_serves_ten_polls_and_a_closed_one_is_replaced_at_once(shell:
         "wsrep_cluster_status\tPrimary\nwsrep_ready\tON\nwsrep_local_state\t4\n"
     )
     shell.peers.program("mariadb", _SESSION)
-    clients = 'echo "$(cut -d " " -f 2- "$serves_file"), $(paste -sd " " "$run_dir/clients")"'
+    clients = 'echo "$(cut -d " " -f 2- "$health_cache_file"), $(paste -sd " " "$run_dir/clients")"'
     output = shell.run(
-        f"trap '' PIPE; for n in {{1..10}}; do note_service; done; {clients}; note_service; {clients}; "
-        f'kill -KILL "$looker"; note_service; {clients}; end_looks'
+        f"trap '' PIPE; for n in {{1..10}}; do update_health_cache; done; {clients}; "
+        f"update_health_cache; {clients}; "
+        f'kill -KILL "$poll_pid"; update_health_cache; {clients}; close_poll_session'
     )
     assert output.splitlines() == [
         f"yes Synced, {begun}" for begun in ("client", "client connect", "client connect client")
@@ -164,10 +170,11 @@ def test_only_a_changed_poll_result_is_evaluated_again(shell: Shell) -> None:
     synced = "wsrep_cluster_status\tPrimary\nwsrep_ready\tON\nwsrep_local_state\t4\n"
     (shell.run_dir / "sql-output").write_text(synced)
     shell.peers.program("mariadb", _SESSION)
-    word = 'cut -d " " -f 2- "$serves_file"'
+    word = 'cut -d " " -f 2- "$health_cache_file"'
     output = shell.run(
-        f"trap '' PIPE; note_service; judge() {{ printf again; return 1; }}; note_service; {word}; "
-        f"printf 'read_only\\tON\\n' >>$run_dir/sql-output; note_service; {word}; end_looks"
+        "trap '' PIPE; update_health_cache; evaluate_poll() { printf again; return 1; }; "
+        f"update_health_cache; {word}; "
+        f"printf 'read_only\\tON\\n' >>$run_dir/sql-output; update_health_cache; {word}; close_poll_session"
     )
     assert output.splitlines() == ["yes Synced", "no again"]
 
@@ -190,14 +197,15 @@ def test_a_fresh_cached_result_saves_starting_a_client(
     (shell.run_dir / "serves").write_text(f"{time.time_ns() // 1000 - age_seconds * 10**6} {word}\n")
     (shell.run_dir / "scheduler_seen").write_text(f"{scheduler}\n")
     assert (
-        shell.run(': >"$run_dir/clients"; is_mute; is_switched_on; cat "$run_dir/clients"').split() == clients
+        shell.run(': >"$run_dir/clients"; is_unresponsive; is_scheduler_on; cat "$run_dir/clients"').split()
+        == clients
     )
 
 
 def test_a_client_whose_server_hangs_is_killed(shell: Shell) -> None:
     shell.peers.program("mariadb", 'echo $$ >"$run_dir/client"; exec sleep 60')
     output = shell.run(
-        'trap "" PIPE; note_service; cut -d " " -f 2- "$serves_file"; '
+        'trap "" PIPE; update_health_cache; cut -d " " -f 2- "$health_cache_file"; '
         'for _ in {1..100}; do kill -0 "$(<"$run_dir/client")" 2>/dev/null || break; sleep 0.1; done; '
         'kill -0 "$(<"$run_dir/client")" 2>&1 | wc -l'
     )
@@ -223,8 +231,8 @@ def test_sessions_are_closed_as_mysql_or_else_as_root(
         (shell.peers.root / "secrets" / f"galera_{role}_password").write_text(f"{role}'s\n")
     shell.peers.program("mariadb", f"echo '{grants}'")
     login = shell.run(
-        'end_pausing() { cat "$1" >"$run_dir/seen"; echo 0; }; '
-        'end_sessions; cat "$run_dir/seen"; ls "$run_dir"'
+        'close_idle_sessions() { cat "$1" >"$run_dir/seen"; echo 0; }; '
+        'close_sessions; cat "$run_dir/seen"; ls "$run_dir"'
     )
     assert f"user={user}\n" in login
     assert "login." not in login, "no password is left behind"
