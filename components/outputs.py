@@ -1,5 +1,6 @@
 """The outputs that every stack has, read by users, by `status` and by the next deployment."""
 
+from collections.abc import Sequence
 from typing import Any
 
 import pulumi
@@ -13,7 +14,7 @@ from settings import Settings
 
 def export(
     settings: Settings,
-    servers: list[Server],
+    servers: Sequence[Server],
     swarm: Swarm,
     galera: Cluster,
     sql: SqlObjects,
