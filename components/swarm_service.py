@@ -1,13 +1,8 @@
-"""A swarm service without drift: after `up`, and after `refresh`, a preview shows no change.
-
-Docker's defaults are spelled out in the form that the provider reads back. Anything omitted, or written in
-another form, shows as a permanent diff or replaces the service.
-"""
+"""A swarm service without drift: after `up`, and after `refresh`, a preview shows no change."""
 
 import hashlib
 import json
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable
 from typing import Any
 
 import pulumi
@@ -16,16 +11,17 @@ import pulumi_docker as docker
 from components.container_parts import NO_HEALTH_CHECK as NO_HEALTH_CHECK
 from components.container_parts import Health as Health
 from components.container_parts import Volume as Volume
-from components.container_parts import bind, config, healthcheck, mount, secret
-from components.swarm_file import SwarmFile
+from components.service_spec import RESTART_POLICY, endpoint_spec, task_spec
+from components.service_spec import SERVER_LABEL as SERVER_LABEL
+from components.service_spec import Port as Port
+from components.service_spec import Seats as Seats
+from components.service_spec import SwarmServiceArgs as SwarmServiceArgs
+from components.service_spec import spec_digest as spec_digest
 from providers.revisions import Revisions
-from providers.ssh import SshInputs
 from providers.swarm import Proof as Proof
 from providers.swarm import ReadinessCheck as ReadinessCheck
 from providers.swarm import RunningService, RunningServiceArgs, TaskCount, TaskCountArgs
 
-#: The label that SwarmNode puts on each node it has verified.
-SERVER_LABEL = "galera-swarm.server"
 _ROLLING: dict[str, Any] = {
     "parallelism": 1,
     "delay": "0s",
@@ -34,89 +30,6 @@ _ROLLING: dict[str, Any] = {
     "max_failure_ratio": "0.0",
     "order": "stop-first",
 }
-_RESTARTING: dict[str, Any] = {"condition": "any", "delay": "1s", "max_attempts": 0, "window": "0s"}
-
-
-@dataclass(frozen=True, kw_only=True)
-class Port:
-    """A port of the container, opened on the server that runs it (host mode: no ingress mesh in between)."""
-
-    target: int
-    published: int
-    protocol: str = "tcp"
-
-
-@dataclass(frozen=True, kw_only=True)
-class Seats:
-    """The servers that a service may run on, with at most one task on each.
-
-    label: the node label that marks them. The resource that sets it also scales the service.
-    managers: SSH to the swarm's managers, which are asked for the number of tasks before a change.
-    """
-
-    label: str
-    managers: Sequence[SshInputs]
-
-
-@dataclass(frozen=True, kw_only=True)
-class SwarmServiceArgs:
-    """What runs, where, and with what around it.
-
-    service_name: the name in the swarm and in its DNS.
-    server: hostname of the one server it is pinned to; None lets the swarm choose.
-    avoids: hostname of a server that the swarm must not choose.
-    seats: the servers it may run on, where somebody else gives them out; `replicas` is not looked at then.
-    everywhere: one task on every server, also on those that join later; `replicas` is not looked at then.
-    network_id: id of the overlay network (never its name: that replaces the service after a refresh).
-    extra_network_ids: further overlay networks, on which it has only its own name.
-    command: in place of the image's entrypoint. arguments: in place of the image's command.
-    hostname: the containers' own; None for Docker's.
-    user: as whom the command starts; None for the image's own choice.
-    aliases: further DNS names on that network, shared with other services if they carry the same.
-    search_domains: in the place of those of the server's engine.
-    remounts: replace it when its volumes with options change; an update leaves an empty, invalid mount.
-    binds: files of the server, each with its path in the container, which cannot change them.
-    memory_mb: limit for the container in MiB; None for no limit.
-    sysctls: kernel settings. Only a new service gets them, since the provider would replace a running one.
-    capabilities: Linux capabilities beyond Docker's defaults.
-    health: how the swarm finds out whether a container is well; None for the image's own check.
-    stop_grace: how long a stop may take before the kill, in the provider's form ("1m", never "1m0s"). A
-        container that needs all of it makes `destroy` fail, so the process inside must end well before.
-    readiness: the check to wait for; None if another resource checks the containers.
-    before_repair: runs before a restart that leaves the spec's digest as it is, such as one that reverts a
-        change by hand, and raises to refuse it. The resources that guard other restarts cannot see it.
-    """
-
-    service_name: str
-    image: pulumi.Input[str]
-    network_id: pulumi.Input[str]
-    extra_network_ids: Sequence[pulumi.Input[str]] = ()
-    command: Sequence[str] = ()
-    arguments: Sequence[str] = ()
-    hostname: str | None = None
-    user: str | None = None
-    env: Mapping[str, pulumi.Input[str]] = field(default_factory=dict)
-    server: str | None = None
-    avoids: str | None = None
-    seats: Seats | None = None
-    everywhere: bool = False
-    replicas: int = 1
-    aliases: Sequence[str] = ()
-    search_domains: Sequence[str] = ()
-    files: Sequence[SwarmFile] = ()
-    ports: Sequence[Port] = ()
-    volumes: Sequence[Volume] = ()
-    remounts: bool = False
-    binds: Mapping[str, str] = field(default_factory=dict)
-    labels: Mapping[str, str] = field(default_factory=dict)
-    health: Health | None = None
-    memory_mb: int | None = None
-    sysctls: Mapping[str, str] = field(default_factory=dict)
-    capabilities: Sequence[str] = ()
-    stop_grace: str = "1m"
-    readiness: ReadinessCheck | None = None
-    proof: ReadinessCheck | None = None  # The former name of `readiness`.
-    before_repair: Callable[[], None] | None = None
 
 
 class SwarmService(pulumi.ComponentResource):
@@ -152,25 +65,14 @@ class SwarmService(pulumi.ComponentResource):
         self._service = docker.Service(
             name,
             name=args.service_name,
-            task_spec=_task_spec(args),
+            task_spec=task_spec(args),
             mode=docker.ServiceModeArgs(global_=True)
             if args.everywhere
             else docker.ServiceModeArgs(replicated=docker.ServiceModeReplicatedArgs(replicas=replicas)),
             labels=[
                 docker.ServiceLabelArgs(label=key, value=args.labels[key]) for key in sorted(args.labels)
             ],
-            endpoint_spec=docker.ServiceEndpointSpecArgs(
-                mode="dnsrr",
-                ports=[
-                    docker.ServiceEndpointSpecPortArgs(
-                        target_port=port.target,
-                        published_port=port.published,
-                        protocol=port.protocol,
-                        publish_mode="host",
-                    )
-                    for port in args.ports
-                ],
-            ),
+            endpoint_spec=endpoint_spec(args),
             update_config=docker.ServiceUpdateConfigArgs(**_ROLLING),
             # The provider looks up the image's platforms in the registry and records them itself.
             opts=pulumi.ResourceOptions(
@@ -225,7 +127,7 @@ class SwarmService(pulumi.ComponentResource):
         """
         if args.seats is None:
             return args.replicas
-        rest = json.dumps([dict(args.labels), _ROLLING, _RESTARTING], sort_keys=True)
+        rest = json.dumps([dict(args.labels), _ROLLING, RESTART_POLICY], sort_keys=True)
         spec = digest.apply(lambda known: hashlib.sha256((known + rest).encode()).hexdigest()[:16])
         count = TaskCount(
             f"{name}-tasks",
@@ -233,100 +135,3 @@ class SwarmService(pulumi.ComponentResource):
             pulumi.ResourceOptions(parent=self),
         )
         return count.tasks.apply(int)
-
-
-def _task_spec(args: SwarmServiceArgs) -> docker.ServiceTaskSpecArgs:
-    constraints = [f"node.labels.{SERVER_LABEL}=={args.server}"] if args.server else []
-    if args.avoids:
-        constraints.append(f"node.labels.{SERVER_LABEL}!={args.avoids}")
-    if args.seats:
-        constraints.append(f"node.labels.{args.seats.label}==yes")
-    return docker.ServiceTaskSpecArgs(
-        container_spec=_container_spec(args),
-        networks_advanceds=[
-            docker.ServiceTaskSpecNetworksAdvancedArgs(id=args.network_id, aliases=list(args.aliases)),
-            *(
-                docker.ServiceTaskSpecNetworksAdvancedArgs(id=network_id, aliases=[])
-                for network_id in args.extra_network_ids
-            ),
-        ],
-        placement=docker.ServiceTaskSpecPlacementArgs(
-            constraints=constraints, max_replicas=1 if args.seats else None
-        ),
-        resources=docker.ServiceTaskSpecResourcesArgs(
-            limits=docker.ServiceTaskSpecResourcesLimitsArgs(memory_bytes=args.memory_mb * 1024 * 1024)
-        )
-        if args.memory_mb
-        else None,
-        restart_policy=docker.ServiceTaskSpecRestartPolicyArgs(**_RESTARTING),
-        force_update=0,
-        runtime="container",
-    )
-
-
-def _container_spec(args: SwarmServiceArgs) -> docker.ServiceTaskSpecContainerSpecArgs:
-    return docker.ServiceTaskSpecContainerSpecArgs(
-        image=args.image,
-        commands=list(args.command) or None,
-        args=list(args.arguments) or None,
-        hostname=args.hostname,
-        user=args.user,
-        env=_environment(args) or None,
-        configs=[config(file) for file in args.files if not file.is_secret],
-        secrets=[secret(file) for file in args.files if file.is_secret],
-        mounts=[*map(mount, args.volumes), *(bind(*paths) for paths in args.binds.items())],
-        healthcheck=healthcheck(args.health) if args.health else None,
-        stop_grace_period=args.stop_grace,
-        sysctl=dict(args.sysctls) or None,
-        cap_adds=list(args.capabilities) or None,
-    )
-
-
-def _environment(args: SwarmServiceArgs) -> dict[str, pulumi.Input[str]]:
-    """Return the environment, with search domains as LOCALDOMAIN (resolv.conf(5)): the provider can never
-    remove a service's DNS config once it is set.
-    """
-    return {**args.env, **({"LOCALDOMAIN": " ".join(args.search_domains)} if args.search_domains else {})}
-
-
-def spec_digest(args: SwarmServiceArgs) -> pulumi.Output[str]:
-    """Return a digest of the parts of the spec whose change makes Swarm recreate the tasks.
-
-    For checks that run before the service changes. Checks that run afterwards use `SwarmService.spec_digest`.
-    """
-    fixed: dict[str, object] = {
-        "command": list(args.command),
-        "server": args.server,
-        **({"avoids": args.avoids} if args.avoids else {}),
-        "aliases": list(args.aliases),
-        "ports": [vars(port) for port in args.ports],
-        "volumes": [
-            {key: value for key, value in vars(volume).items() if value and key != "disposable"}
-            for volume in args.volumes
-        ],
-        "health": vars(args.health) | {"command": list(args.health.command)} if args.health else None,
-        "memory_mb": args.memory_mb,
-        "stop_grace": args.stop_grace,
-        "files": [(file.path, file.mode, file.owner) for file in args.files],
-    }
-    # Only if set, so that the digests of services without them stay the same.
-    if args.arguments:
-        fixed["arguments"] = list(args.arguments)
-    if args.hostname:
-        fixed["hostname"] = args.hostname
-    if args.user:
-        fixed["user"] = args.user
-    if args.binds:
-        fixed["binds"] = dict(args.binds)
-    if args.capabilities:
-        fixed["capabilities"] = list(args.capabilities)
-    moving = pulumi.Output.all(
-        args.image,
-        args.network_id,
-        _environment(args),
-        [file.object_name for file in args.files],
-        *args.extra_network_ids,
-    )
-    return moving.apply(
-        lambda parts: hashlib.sha256(json.dumps([fixed, *parts], sort_keys=True).encode()).hexdigest()[:16]
-    )

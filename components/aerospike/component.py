@@ -6,12 +6,11 @@ from the cluster before their services are deleted.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 import pulumi
 
+from components.aerospike.args import AerospikeArgs
 from components.aerospike.conf import (
     DATA,
     METADATA,
@@ -20,62 +19,27 @@ from components.aerospike.conf import (
     NodeConf,
     aerospike_conf,
 )
-from components.data_guard import RestartWatch, aerospike_nodes
+from components.aerospike.discovery import SECRETS, declare_discovery
+from components.data_guard import aerospike_nodes
 from components.host import KeptDirectory, KeptDirectoryArgs
 from components.infrastructure import Infrastructure, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
-from components.swarm_service import Health, Port, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
+from components.swarm_service import Health, Port, SwarmService, SwarmServiceArgs, Volume
 from providers.aerospike import JoinedNode, JoinedNodeArgs, NodeInputs, StableCluster, StableClusterArgs
 from providers.aerospike.joined_node import CLUSTER_LABEL
 from providers.aerospike.restart_check import NodeCopies, NodeCopiesArgs
-from providers.patience import DATA_SECONDS
 from providers.secrets import RandomPassword, RandomPasswordArgs
-from providers.ssh import SshInputs
 from providers.topology import KeptCopies
 from settings import Settings
 from settings.renamed import renamed_keyword
 from settings.stored import State, wanted
 
-_ROOT = Path(__file__).resolve().parents[2]
-_AGENT = _ROOT / "services" / "aerospike" / "discovery"
-_PROTOCOL = _ROOT / "providers" / "aerospike" / "info_protocol.py"
-_SECRETS = "/run/secrets"
-
 #: The first nodes are the mesh seeds. They are removed last, and with two of them one may fail.
 SEEDS = 2
-#: Where the discovery agent serves the nodes' metrics, on the overlay network.
-METRICS_PORT = 9145
-_OPTIONS = ("--config-file", f"{_SECRETS}/aerospike.conf")
+_OPTIONS = ("--config-file", f"{SECRETS}/aerospike.conf")
 #: The server needs 15,000 open files. Docker 29 allows 1,024 until a process asks for more, and the Docker
 #: provider cannot set a service's limits. The image's entrypoint adds `--fgdaemon` only to a bare `asd`.
 NODE_COMMAND = ("sh", "-c", 'ulimit -Sn "$(ulimit -Hn)"; exec asd "$@" --fgdaemon', "asd", *_OPTIONS)
-
-
-@dataclass(frozen=True, kw_only=True)
-class AerospikeArgs:
-    """The cluster's configuration and placement.
-
-    image: Aerospike 7.0 or newer. agent_image: needs `python3`. hosts: one per node, in order.
-    managers: SSH to the swarm's managers. port: the client port on each server.
-    discovery_seconds: the agent's polling interval. timeout_seconds: the longest wait without progress.
-    watch: the nodes as they are deployed. changes_namespaces: this run restarts every node for that.
-    """
-
-    cluster_name: str
-    image: pulumi.Input[str]
-    agent_image: pulumi.Input[str]
-    hosts: Sequence[ServiceHost]
-    managers: Sequence[SshInputs]
-    network_id: pulumi.Input[str]
-    search_domains: Sequence[str] = ()
-    namespaces: Sequence[NamespaceConf]
-    watch: RestartWatch
-    expires_all: bool = True
-    changes_namespaces: bool = False
-    port: int = 3000
-    memory_mb: int | None = None
-    discovery_seconds: int = 5
-    timeout_seconds: int = DATA_SECONDS
 
 
 class Aerospike(pulumi.ComponentResource):
@@ -95,7 +59,7 @@ class Aerospike(pulumi.ComponentResource):
         self._salt = RandomPassword(
             f"{name}-file-salt", RandomPasswordArgs(), pulumi.ResourceOptions(parent=self)
         ).result
-        self._agent()
+        declare_discovery(args, self._secret, self)
         joined: list[JoinedNode] = []
         triggers: list[pulumi.Input[Any]] = []
         for index, host in enumerate(args.hosts):
@@ -130,34 +94,8 @@ class Aerospike(pulumi.ComponentResource):
     def _secret(self, name: str, path: str, content: pulumi.Input[str], mode: int) -> SwarmFile:
         return SwarmFile(
             name,
-            SwarmFileArgs(path=f"{_SECRETS}/{path}", content=content, mode=mode, salt=self._salt),
+            SwarmFileArgs(path=f"{SECRETS}/{path}", content=content, mode=mode, salt=self._salt),
             pulumi.ResourceOptions(parent=self),
-        )
-
-    def _agent(self) -> SwarmService:
-        """Return the discovery agent, which introduces the nodes to each other. It may run on any server."""
-        args, name = self._args, f"{self._args.cluster_name}-discovery"
-        script = f"{_SECRETS}/discovery"
-        return SwarmService(
-            name,
-            SwarmServiceArgs(
-                service_name=name,
-                image=args.agent_image,
-                command=[script, "--name", args.cluster_name, "--interval", str(args.discovery_seconds)],
-                arguments=["--metrics-port", str(METRICS_PORT)],
-                network_id=args.network_id,
-                search_domains=args.search_domains,
-                files=[
-                    self._secret(name, "discovery", _AGENT.read_text("utf-8"), 0o755),
-                    self._secret(f"{name}-protocol", "info_protocol.py", _PROTOCOL.read_text("utf-8"), 0o444),
-                ],
-                health=Health(command=[script, "--health"], interval="10s", start_period="15s"),
-                stop_grace="20s",
-                readiness=ReadinessCheck(managers=args.managers, timeout_seconds=args.timeout_seconds),
-            ),
-            pulumi.ResourceOptions(
-                parent=self, depends_on=[resource for host in self._args.hosts for resource in host.ready]
-            ),
         )
 
     def _conf(self, index: int) -> pulumi.Output[str]:

@@ -25,15 +25,12 @@ def declare_backup(
 ) -> Backup | None:
     """Declare the backup agents, which start once the members are Synced.
 
-    deployed: the stack as last deployed. While backups are disabled, the repository's location and password
-    are carried over, so that it stays readable. after: what the agents and their first backup wait for.
+    deployed: the stack as last deployed. after: what the agents and their first backup wait for.
     uploads: the server and the name of WordPress's uploads volume.
     """
     settings, section = infra.settings, infra.settings.backup
     if not section.enabled:
-        former = deployed.get_output("backup").apply(lambda last: {**last, "agents": []} if last else None)
-        pulumi.export("backup", former)
-        pulumi.export("backupPassword", deployed.get_output("backupPassword"))
+        _export_last_outputs(deployed)
         return None
     database = settings.database
     ordered = cast("Galera", galera)  # the settings refuse the other mode
@@ -41,9 +38,7 @@ def declare_backup(
     store_host = section.to.server or settings.servers[0].name
     source = section.restore_from
     source_host = (source.server or settings.servers[0].name) if source and source.kind == "directory" else ""
-    # On all but newly ordered servers, Docker may restart before each member changes.
-    is_new = not settings.config.servers.existing and settings.lacks("galera-swarm:server:Server")
-    before = [ordered.services[settings.members[0].name]] if is_new else [galera, *after]
+    before = _dependencies(settings, ordered, after)
     backup = Backup(
         "backup",
         BackupArgs(
@@ -77,6 +72,22 @@ def declare_backup(
     )
     _export(settings, backup, store_host, source_host, uploads[0] if uploads else "")
     return backup
+
+
+def _dependencies(
+    settings: Settings, galera: Galera, after: Sequence[pulumi.Resource]
+) -> list[pulumi.Resource]:
+    """Return what the whole component waits for. On newly ordered servers it can start before the cluster."""
+    # On all but newly ordered servers, Docker may restart before each member changes.
+    is_new = not settings.config.servers.existing and settings.lacks("galera-swarm:server:Server")
+    return [galera.services[settings.members[0].name]] if is_new else [galera, *after]
+
+
+def _export_last_outputs(deployed: pulumi.StackReference) -> None:
+    """Keep the repository's location and password while backups are disabled, so that it stays readable."""
+    former = deployed.get_output("backup").apply(lambda last: {**last, "agents": []} if last else None)
+    pulumi.export("backup", former)
+    pulumi.export("backupPassword", deployed.get_output("backupPassword"))
 
 
 def _export(settings: Settings, backup: Backup, store_host: str, source_host: str, uploads_host: str) -> None:

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pulumi
 
 from components import cluster_checks
-from components.aerospike.component import METRICS_PORT as AEROSPIKE_PORT
+from components.aerospike.discovery import METRICS_PORT as AEROSPIKE_PORT
 from components.consul import Consul
 from components.etcd import CLIENT_PORT as ETCD_PORT
 from components.galera import Cluster

@@ -11,8 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from components.aerospike.component import METRICS_PORT, NODE_COMMAND
+from components.aerospike.component import NODE_COMMAND
 from components.aerospike.conf import NamespaceConf, NodeConf, aerospike_conf
+from components.aerospike.discovery import METRICS_PORT
 from components.monitoring import config
 from settings.model.aerospike import Aerospike
 from settings.model.monitoring import Monitoring

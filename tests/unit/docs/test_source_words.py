@@ -27,6 +27,7 @@ NAMES_IN = {
     "bench/steps.py": r"\bmend\b",
     "components/galera/": r"\n(waves|EtcdDoor) = ",
     "components/security_group.py": r"\ndoors = ",
+    "components/service_spec.py": r"\bproof\b",
     "components/stack.py": r"[Oo]nlooker",
     "components/swarm_service.py": r"\b[Pp]roof\b",
     "operations/deploy/lineage.py": r"\bborn\b",

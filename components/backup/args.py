@@ -1,0 +1,59 @@
+"""The arguments of the backup component."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import pulumi
+
+from components.infrastructure import ServiceHost
+from components.swarm_file import SwarmFile
+from providers.ssh import SshInputs
+from settings.model.backup import BackupKeep, BackupSource, BackupStore
+
+
+@dataclass(frozen=True, kw_only=True)
+class BackupArgs:
+    """The backups' configuration and placement.
+
+    hosts, members: the members' servers and names, in order. files: the members' configs and secrets.
+
+    image: the members'. tool_image: restic. agent_image: Python. store_image: restic's REST server.
+    store_host: the server of a directory repository. schedule, verify: lists of numbers (settings/cron.py).
+    password: the repository's configured password; former: the one last deployed. Without either, one is
+    generated. figures: whether to write metrics.
+    authority: the CA certificate with which the agents verify the members.
+    source: another stack's repository, to restore from. source_host: its server, if it is a directory.
+    database: what the agents wait for, but their tools, files and repository do not need.
+    uploads: the server and the name of WordPress's uploads volume.
+    """
+
+    cluster_name: str
+    hosts: Sequence[ServiceHost]
+    members: Sequence[str]
+    files: Sequence[SwarmFile]
+    image: pulumi.Input[str]
+    tool_image: pulumi.Input[str]
+    agent_image: pulumi.Input[str]
+    store_image: pulumi.Input[str]
+    store: BackupStore
+    store_host: ServiceHost
+    managers: Sequence[SshInputs]
+    network_id: pulumi.Input[str]
+    search_domains: Sequence[str]
+    schedule: str
+    verify: str
+    keep: BackupKeep
+    memory_mb: int
+    password: str | None = None
+    former: pulumi.Input[str | None] = None
+    figures: bool = False
+    authority: pulumi.Input[str] | None = None
+    source: BackupSource | None = None
+    source_host: ServiceHost | None = None
+    database: Sequence[pulumi.Resource] = ()
+    uploads: tuple[ServiceHost, str] | None = None
+
+    @property
+    def has_directory(self) -> bool:
+        """Return whether the repository is a directory on a server, rather than an S3 bucket."""
+        return self.store.kind == "directory"
