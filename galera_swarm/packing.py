@@ -70,7 +70,7 @@ def version_ranges(requirements: str) -> list[str]:
     """The pinned dependencies as ranges, except pip, which only the Pulumi engine needs.
 
     Later versions of the same major release are allowed. Pulumi's SDK ends at the newest tested version,
-    because `settings/deployed.py` and `providers/forced_replacement.py` use its internals.
+    because `settings/deployed.py` and `providers/engine_request.py` use its internals.
     """
     ranges = []
     for name, version, major in re.findall(r"^([\w-]+)==((\d+)\.\S+)$", requirements, re.MULTILINE):

@@ -10,10 +10,8 @@ diff that replaces a dependent of something deleted, and a read that finds a res
 
 import functools
 import hashlib
-import inspect
 import os
 import sys
-import traceback
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -23,12 +21,13 @@ from pulumi.dynamic import CheckFailure, CheckResult, DiffResult, ReadResult
 from pulumi.output import Unknown
 from pulumi.runtime.rpc import UNKNOWN
 
+from providers import refreshes
+from providers.engine_request import requested_name
+
 #: An input that the program gives to each resource in the state: its types and name. It is not stored.
 DEPLOYED_AS = "__deployed_as"
 #: The resources that may be created again in this run.
 _expected: set[str] = set()
-#: The resources that were read and not checked since. Their `diff` belongs to a refresh.
-_refreshing: set[str] = set()
 #: `read` notes the resource in a file, since a changed setting restarts the plugin after the refresh.
 _GONE = Path(".pulumi-home/gone")
 _THIS_RUN = f"{os.getsid(0)} {sys.argv[1:]}"  # the arguments hold the engine's port
@@ -49,7 +48,7 @@ def is_unknown(value: Any) -> bool:
 def _check(provider: Any, check: Callable[..., CheckResult], olds: Any, news: dict[str, Any]) -> CheckResult:
     inputs = dict(news)
     name = inputs.pop(DEPLOYED_AS, None)
-    _refreshing.discard(name)
+    refreshes.note_check(name)
     if name and olds:
         _expected.add(name)
     elif name and not provider.REPLACEABLE and not _is_expected(name):
@@ -70,34 +69,20 @@ def _note(name: str) -> Path:
     return _GONE / hashlib.sha256(name.encode()).hexdigest()
 
 
-def _requested_name() -> str:
-    """Return the types and name in the engine's current request.
-
-    The SDK does not pass the URN to providers.
-    """
-    for frame, _ in traceback.walk_stack(inspect.currentframe()):
-        if frame.f_code.co_name in ("Diff", "Read"):
-            return str(frame.f_locals["request"].urn.split("::", 2)[2])
-    return ""
-
-
 def _diff(provider: Any, diff: Callable[..., DiffResult], id_: str, olds: Any, news: Any) -> DiffResult:
-    if _refreshing and _requested_name() in _refreshing:
-        # A refresh compares with the last run's inputs. What was due then has been done, and is not drift.
-        news = {key: value for key, value in news.items() if key not in provider.DUE}
+    news = refreshes.inputs_to_compare(news, provider.DUE)
     result = diff(provider, id_, olds, news)
     # Pulumi makes a dependent's inputs unknown. A refresh also calls `diff`, and exempts nothing by that.
     if result.replaces and any(is_unknown(value) for value in news.values()):
-        _expected.add(_requested_name())
+        _expected.add(requested_name())
     return result
 
 
 def _read(provider: Any, read: Callable[..., ReadResult], *arguments: Any) -> ReadResult:
     result = read(provider, *arguments)
-    if provider.DUE and (name := _requested_name()):
-        _refreshing.add(name)
+    refreshes.note_read(provider.DUE)
     if not result.id:
         with suppress(OSError):  # a refresh also works in a read-only project
             _GONE.mkdir(parents=True, exist_ok=True)
-            _note(_requested_name()).write_text(_THIS_RUN)
+            _note(requested_name()).write_text(_THIS_RUN)
     return result

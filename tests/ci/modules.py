@@ -123,7 +123,10 @@ _FIRST_USE = (
 _STATE_COPY = (
     "operations/state_copy/ operations/lifecycle/exclusive operations/deploy/lineage providers/lock/"
 )
-_SWARM = "components/swarm components/network_anchor.py providers/swarm/ providers/topology/"
+_SWARM = (
+    "components/swarm components/service_spec.py components/network_anchor.py providers/swarm/"
+    " providers/topology/ components/stack_topology.py"
+)
 _CONSISTENCY = _members(
     "supervision/consistency", "server/flavor", "supervision/voted_out", "supervision/write-set"
 )
@@ -336,7 +339,7 @@ MODULES = (
         "services/dev_full",
         20,
         27,
-        "components/stack.py status/ Pulumi.dev-full.yaml tests/e2e/full_stack.py",
+        "components/stack status/ Pulumi.dev-full.yaml tests/e2e/full_stack.py",
         alone=True,
     ),
     Module("services/diagnosis", 7, 22, _DIAGNOSIS),
@@ -368,7 +371,13 @@ MODULES = (
         "plain_pulumi", 10, 23, "components/safeguards.py providers/destroy_guard.py providers/lock/plain"
     ),
     Module("pulumi_commands", 7, 40, "components/last_outputs.py components/renamed_ settings/deployed.py"),
-    Module("forced_replacement", 1, 26, "providers/forced_replacement.py providers/stateless.py"),
+    Module(
+        "forced_replacement",
+        1,
+        26,
+        "providers/forced_replacement.py providers/stateless.py"
+        " providers/refreshes.py providers/engine_request.py",
+    ),
     Module("hardening", 16, 25, "status/addresses.py status/faults.py client/declared.py operations/repair/"),
     Module("preview", 8, 36, "operations/repair/ operations/lifecycle/up.py status/after_up.py"),
     Module("drill", 14, 24, "operations/drill/ commands/drill.py"),
@@ -394,7 +403,9 @@ MODULES = (
     Module("server_checks", 6, 34, "client/server_ components/host/shell/survey.sh operations/doctor/"),
     Module("aged", 7, 38, "providers/swarm/node_certificates.py"),
     Module("power_cut", 2, 13, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
-    Module("new_repository", 6, 19, "components/backup/ components/swarm_service.py"),
+    Module(
+        "new_repository", 6, 19, "components/backup/ components/swarm_service.py components/service_spec.py"
+    ),
     Module("readme_elsewhere", 40, 39, "README.md tests/e2e/fresh_machine.py", alone=True),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),
     Module(
