@@ -158,14 +158,30 @@ def check_environment(command: Command, words: Sequence[str], *, names_stack: bo
         _refuse_empty(command, "STACK", os.environ["STACK"])
     if not can_destroy(command):
         return
+    _refuse_limits(command)
+    if not names_stack:
+        _refuse_other_stack(command)
+    _refuse_unread_variables(command, words)
+
+
+def _refuse_limits(command: Command) -> None:
+    """Refuse Pulumi's variables for `--target` and `--exclude`."""
     for name in filter(variables.NARROWING.fullmatch, os.environ):
         if os.environ[name]:
             message = f"{name} is set, but {command.name} cannot be limited like that; nothing was changed"
             raise ToolError(message, f"unset {name}")
+
+
+def _refuse_other_stack(command: Command) -> None:
+    """Refuse to fall back to the dev stack while PULUMI_STACK names another."""
     meant = os.environ.get("PULUMI_STACK") or DEV_STACK
-    if not names_stack and "STACK" not in os.environ and meant != DEV_STACK:
+    if "STACK" not in os.environ and meant != DEV_STACK:
         message = f"PULUMI_STACK is set, but {command.name} would act on {DEV_STACK}; nothing was changed"
         raise ToolError(message, f"add --stack {meant}, or STACK={meant} on make's command line")
+
+
+def _refuse_unread_variables(command: Command, words: Sequence[str]) -> None:
+    """Refuse variables that are named like the command's options, since it would ignore them."""
     known = variables_of(command)
     given = {name for name, option in known.items() if _is_given(option, words)}
     unread = {*known, "DRY_RUN"} - NOT_NARROWING - {"STACK"} - given
