@@ -115,8 +115,7 @@ def causes_on(screen: str) -> list[str]:
 def test_a_screen_shows_what_the_json_says(
     command: str, stack: str, columns: int, rows: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    cluster, writes, causes, next_command = STACKS[stack]
-    fake_operations.install(cluster, monkeypatch)
+    fake_operations.install(STACKS[stack][0], monkeypatch)
     source, expected = COMMANDS[command]
     json_status, text = piped(f"{source} --json")
     status, terminal = typed(command, columns, rows)
@@ -128,15 +127,28 @@ def test_a_screen_shows_what_the_json_says(
     assert "unexpected" not in terminal.written
     assert status == json_status or not command.startswith(source)
     assert len(terminal.lines) <= rows or command not in FITTING
-    if command in ("status", "status --all", "watch", "up", "doctor"):
-        ending = terminal.screen[terminal.screen.rindex("stack dev: ") :]
-        assert f"{len(cluster.synced)} of 3 members Synced" in ending
-        assert f"The database {writes}" in ending
-        shown = causes_on(ending)
-        assert [cause in line for cause, line in zip(causes, shown, strict=True)] == [True] * len(causes)
-        then = "status" if command == next_command else next_command
-        last = ending.splitlines()[-2 if command == "watch" else -1]
-        assert last.endswith(f"Next: galera-swarm {then} --stack dev")
+
+
+@pytest.mark.parametrize(("columns", "rows"), SIZES)
+@pytest.mark.parametrize("stack", STACKS)
+@pytest.mark.parametrize(
+    ("command", "last_line"),
+    [("status", -1), ("status --all", -1), ("watch", -2), ("up", -1), ("doctor", -1)],
+)
+def test_a_screen_ends_with_the_verdict_its_causes_and_the_next_command(
+    command: str, last_line: int, stack: str, columns: int, rows: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    cluster, writes, causes, next_command = STACKS[stack]
+    fake_operations.install(cluster, monkeypatch)
+    _, terminal = typed(command, columns, rows)
+    ending = terminal.screen[terminal.screen.rindex("stack dev: ") :]
+    assert f"{len(cluster.synced)} of 3 members Synced" in ending
+    assert f"The database {writes}" in ending
+    shown = causes_on(ending)
+    assert [cause in line for cause, line in zip(causes, shown, strict=True)] == [True] * len(causes)
+    then = "status" if command == next_command else next_command
+    last = ending.splitlines()[last_line]
+    assert last.endswith(f"Next: galera-swarm {then} --stack dev")
 
 
 @pytest.mark.parametrize(("columns", "rows"), SIZES)

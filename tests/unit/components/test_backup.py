@@ -20,6 +20,7 @@ from tests.unit.components.stacks import (
     SYNCED,
     Stacks,
     numbered,
+    text_of,
     touched,
 )
 
@@ -106,11 +107,8 @@ def test_passwords_and_keys_are_in_secrets_only(stacks: Stacks, on: FakeEngine) 
     ]
 
 
-@pytest.mark.parametrize("kind", ["directory", "s3"])
-def test_another_stacks_repository_reaches_the_agents_and_no_member(
-    stacks: Stacks, on: FakeEngine, kind: str
-) -> None:
-    place = {"server": "db-2"} if kind == "directory" else {**S3["backup.to"], "region": "eu"}
+def deploy_with_source(stacks: Stacks, on: FakeEngine, place: dict[str, str]) -> FakeEngine:
+    """Add another stack's repository, and check that it reaches the agents but no member or plain input."""
     source = {**place, "password": "of-the-other-stack", "clusterName": "shop"}
     engine = stacks.deployed({**ON, "backup.restoreFrom": source}, previous=on)
     assert not [what for what in touched(engine) if what.startswith(f"{SERVICE} galera-")]
@@ -120,14 +118,22 @@ def test_another_stacks_repository_reaches_the_agents_and_no_member(
     agent = engine[SERVICE, "backup-1"].plain["taskSpec"]["containerSpec"]
     assert agent["env"]["BACKUP_SOURCE_CLUSTER"] == "shop"
     assert "/run/secrets/backup_source_password" in [file["fileName"] for file in agent["secrets"]]
-    url = base64.b64decode(engine[SECRET, "backup-source-repository"].plain["data"]).decode()
-    if kind == "s3":
-        assert (url, agent["env"]["BACKUP_SOURCE_S3_REGION"]) == ("s3:https://s3.example.com/shop/a/b", "eu")
-        assert engine.outputs["backup"]["restoreFrom"] == "shop/a/b"
-    else:
-        assert url.endswith("@backup-source:8000/")
-        assert '"bind,ro"' in json.dumps(engine[SERVICE, "backup-source"].plain["taskSpec"], default=str)
-        assert engine.outputs["backup"]["restoreFrom"] == "db-2:/var/backups/galera-swarm-source"
+    return engine
+
+
+def test_another_stacks_bucket_reaches_the_agents(stacks: Stacks, on: FakeEngine) -> None:
+    engine = deploy_with_source(stacks, on, {**S3["backup.to"], "region": "eu"})
+    agent = engine[SERVICE, "backup-1"].plain["taskSpec"]["containerSpec"]
+    assert text_of(engine, "backup-source-repository") == "s3:https://s3.example.com/shop/a/b"
+    assert agent["env"]["BACKUP_SOURCE_S3_REGION"] == "eu"
+    assert engine.outputs["backup"]["restoreFrom"] == "shop/a/b"
+
+
+def test_another_stacks_directory_is_served_read_only(stacks: Stacks, on: FakeEngine) -> None:
+    engine = deploy_with_source(stacks, on, {"server": "db-2"})
+    assert text_of(engine, "backup-source-repository").endswith("@backup-source:8000/")
+    assert '"bind,ro"' in json.dumps(engine[SERVICE, "backup-source"].plain["taskSpec"], default=str)
+    assert engine.outputs["backup"]["restoreFrom"] == "db-2:/var/backups/galera-swarm-source"
 
 
 def test_switched_on_it_restarts_the_members_and_changed_it_does_not(stacks: Stacks, on: FakeEngine) -> None:

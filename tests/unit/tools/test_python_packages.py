@@ -66,28 +66,48 @@ def test_packages_of_the_python_before_a_system_upgrade_do_not_count(
     assert python_packages.step().present() is is_there
 
 
-@pytest.mark.parametrize("there", ["nothing", "directory", "without activate", "link", "link to nothing"])
-def test_an_unusable_environment_is_replaced(
-    there: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    venv, others = tmp_path / "mine" / ".venv", tmp_path / "others"
-    venv.parent.mkdir()
-    if there == "directory":
-        (venv / "lib").mkdir(parents=True)
-    elif there == "without activate":
-        (venv / "bin").mkdir(parents=True)
-        (venv / "bin" / "python").touch()
-    elif there.startswith("link"):
-        venv.symlink_to(others)
-    if there == "link":
-        (others / "bin").mkdir(parents=True)
-        for name in ("python", "activate"):
-            (others / "bin" / name).touch()
+@pytest.fixture
+def venv(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Return the path of the project's virtual environment, which does not exist yet."""
+    monkeypatch.setattr(python_packages, "VENV", tmp_path / ".venv")
+    return tmp_path / ".venv"
+
+
+def create_files(directory: Path, *names: str) -> None:
+    for name in names:
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).touch()
+
+
+def assert_replaced(venv: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Run the step with fake commands: it must remove what is there, and ask for a new environment."""
     ran: list[tuple[str, ...]] = []
-    monkeypatch.setattr(python_packages, "VENV", venv)
     monkeypatch.setattr(python_packages, "logged", lambda _name, *words, **_: ran.append(words))
     python_packages.step().run()
     assert ran[0][1:] == ("-m", "venv", str(venv))
     assert not venv.exists()
     assert not venv.is_symlink()
-    assert (others / "bin" / "python").exists() == (there == "link")
+
+
+@pytest.mark.parametrize("files", [[], ["lib/package.py"], ["bin/python"]], ids=str)
+def test_a_missing_or_incomplete_environment_is_replaced(
+    venv: Path, monkeypatch: pytest.MonkeyPatch, files: list[str]
+) -> None:
+    create_files(venv, *files)
+    assert_replaced(venv, monkeypatch)
+
+
+def test_a_dangling_link_is_replaced(venv: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    venv.symlink_to(venv.with_name("missing"))
+    assert_replaced(venv, monkeypatch)
+    assert not venv.with_name("missing").exists()
+
+
+def test_a_link_to_another_environment_is_replaced_and_its_target_kept(
+    venv: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    other = venv.with_name("other")
+    create_files(other, "bin/python", "bin/activate")
+    venv.symlink_to(other)
+    assert_replaced(venv, monkeypatch)
+    assert (other / "bin/python").exists()

@@ -48,27 +48,30 @@ def test_data_anywhere_stops_the_bootstrap(network: FakeNetwork, clock: FakeCloc
     assert not list(network.servers[0].root.rglob("permit"))
 
 
+HOLDS_DATA = "the initial bootstrap is refused because a volume already holds data"
+
+
 @pytest.mark.parametrize(
-    "trace",
+    ("trace", "text"),
     [
-        "ibdata1",
-        "mysql/",
-        "galera-swarm-birth",
-        ".galera-swarm/born",
-        ".galera-swarm/birth/permit",
-        "grastate.dat",
+        ("ibdata1", "somebody"),
+        ("galera-swarm-birth", "somebody"),
+        (".galera-swarm/born", "somebody"),
+        (".galera-swarm/birth/permit", "somebody"),
+        ("grastate.dat", f"uuid:    {OTHER}"),
     ],
 )
-def test_any_trace_of_a_cluster_is_data(network: FakeNetwork, clock: FakeClock, trace: str) -> None:
-    at = volume(network.servers[1]) / trace
-    at.parent.mkdir(parents=True, exist_ok=True)
-    if trace.endswith("/"):
-        at.mkdir()
-    else:
-        at.write_text(f"uuid:    {OTHER}\n" if trace == "grastate.dat" else "somebody\n")
-    with pytest.raises(
-        GaleraError, match=("the initial bootstrap is refused because a volume already holds data")
-    ):
+def test_any_file_of_a_cluster_is_data(network: FakeNetwork, clock: FakeClock, trace: str, text: str) -> None:
+    path = volume(network.servers[1]) / trace
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(f"{text}\n")
+    with pytest.raises(GaleraError, match=HOLDS_DATA):
+        bootstrap(network)
+
+
+def test_an_empty_system_database_is_data(network: FakeNetwork, clock: FakeClock) -> None:
+    (volume(network.servers[1]) / "mysql").mkdir(parents=True)
+    with pytest.raises(GaleraError, match=HOLDS_DATA):
         bootstrap(network)
 
 

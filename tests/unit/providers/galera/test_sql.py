@@ -236,23 +236,18 @@ class FakeMember(Session):
         return self._secret
 
 
-@pytest.mark.parametrize(
-    ("taken", "secret", "ends_with"),
-    [
-        ("given", Completed(exit_status=0, stdout="own\n", stderr=""), "given"),
-        ("own", Completed(exit_status=0, stdout="own\n", stderr=""), "own"),
-        ("own", Completed(exit_status=1, stdout="", stderr="no such container"), SqlDeniedError),
-        ("neither", Completed(exit_status=0, stdout="own\n", stderr=""), SqlDeniedError),
-    ],
-)
-def test_a_password_that_is_refused_gives_way_to_the_members_own(
-    taken: str, secret: Completed, ends_with: str | type[Exception], monkeypatch: pytest.MonkeyPatch
-) -> None:
+OWN_PASSWORD = Completed(exit_status=0, stdout="own\n", stderr="")
+NO_CONTAINER = Completed(exit_status=1, stdout="", stderr="no such container")
+WITH_PASSWORD = {**way("one"), "root_password": "given"}
+
+
+def member_accepting(accepted: str, secret: Completed, monkeypatch: pytest.MonkeyPatch) -> FakeMember:
+    """Install a member that accepts one password. A connection to it is the password that was used."""
     member = FakeMember(secret)
 
     @contextmanager
     def connection(_server: Session, _port: int, password: str, **_: bool) -> Iterator[str]:
-        if password != taken:
+        if password != accepted:
             message = "refused"
             raise SqlDeniedError(message)
         yield password
@@ -260,17 +255,39 @@ def test_a_password_that_is_refused_gives_way_to_the_members_own(
     monkeypatch.setattr(sql, "connect", lambda _target, deadline_seconds: nullcontext(member))
     monkeypatch.setattr(sql, "sql", connection)
     monkeypatch.setattr(sql, "values", lambda _connection, _statement: {"wsrep_ready": "ON"})
-    props = {**way("one"), "root_password": "given"}
-    if isinstance(ends_with, str):
-        with any_member(props, or_its_own=True) as used:
-            assert used == ends_with  # type: ignore[comparison-overlap]
-    else:
-        with pytest.raises(ends_with), any_member(props, or_its_own=True):
-            pytest.fail("the block must not run")
-    assert len(member.commands) == (taken != "given")
-    with pytest.raises(SqlDeniedError) if taken != "given" else nullcontext(), any_member(props):
-        pass
-    assert len(member.commands) == (taken != "given"), "only where it is asked for"
+    return member
+
+
+@pytest.mark.parametrize("or_its_own", [True, False])
+def test_an_accepted_password_needs_no_other(or_its_own: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    member = member_accepting("given", OWN_PASSWORD, monkeypatch)
+    with any_member(WITH_PASSWORD, or_its_own=or_its_own) as used:
+        assert used == "given"  # type: ignore[comparison-overlap]
+    assert member.commands == []
+
+
+def test_a_refused_password_gives_way_to_the_members_own(monkeypatch: pytest.MonkeyPatch) -> None:
+    member = member_accepting("own", OWN_PASSWORD, monkeypatch)
+    with any_member(WITH_PASSWORD, or_its_own=True) as used:
+        assert used == "own"  # type: ignore[comparison-overlap]
+    assert len(member.commands) == 1
+
+
+@pytest.mark.parametrize(("accepted", "secret"), [("own", NO_CONTAINER), ("neither", OWN_PASSWORD)])
+def test_the_login_fails_if_the_members_own_password_is_unreadable_or_refused(
+    accepted: str, secret: Completed, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    member = member_accepting(accepted, secret, monkeypatch)
+    with pytest.raises(SqlDeniedError), any_member(WITH_PASSWORD, or_its_own=True):
+        pytest.fail("the block must not run")
+    assert len(member.commands) == 1
+
+
+def test_the_members_own_password_is_not_read_by_default(monkeypatch: pytest.MonkeyPatch) -> None:
+    member = member_accepting("own", OWN_PASSWORD, monkeypatch)
+    with pytest.raises(SqlDeniedError), any_member(WITH_PASSWORD):
+        pytest.fail("the block must not run")
+    assert member.commands == []
 
 
 @pytest.mark.parametrize(("name", "quoted"), [("app", "`app`"), ("a`b", "`a``b`"), ("", "``")])

@@ -99,15 +99,20 @@ def test_an_unreachable_manager_does_not_matter_if_another_has_the_swarm(cloud: 
     assert created(cloud.server(9), *servers[1:])["swarm_id"] == swarm.swarm_id
 
 
-@pytest.mark.parametrize("trouble", ["leaderless", "no docker", "locked"])
-def test_a_manager_that_cannot_name_its_swarm_may_hold_it(cloud: FakeCloud, trouble: str) -> None:
+def lose_docker(server: FakeServer) -> None:
+    server.has_docker = False
+
+
+def lock(server: FakeServer) -> None:
+    server.state = "locked"
+
+
+@pytest.mark.parametrize("damage", [lose_the_leader, lose_docker, lock])
+def test_a_manager_that_cannot_name_its_swarm_may_hold_it(
+    cloud: FakeCloud, damage: Callable[[FakeServer], None]
+) -> None:
     _, servers = cloud.made(managers=1)
-    if trouble == "leaderless":
-        lose_the_leader(servers[0])
-    elif trouble == "locked":
-        servers[0].state = "locked"
-    else:
-        servers[0].has_docker = False
+    damage(servers[0])
     with pytest.raises(SwarmError, match="may hold the swarm cannot be checked"):
         created(cloud.server(9), servers[0])
     assert SwarmInitProvider().read("s", props(cloud.server(9), servers[0])).id == "s"

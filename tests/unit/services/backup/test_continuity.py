@@ -111,9 +111,22 @@ def test_a_bootstrap_makes_one_backup_due(world: World, clock: FakeClock) -> Non
 
 
 @pytest.mark.parametrize("is_last", [True, False])
-@pytest.mark.parametrize(("count", "what"), [(1, "marker"), (8, "marker"), (1, "log"), (8, "log")])
+@pytest.mark.parametrize("count", [1, 8])
+@pytest.mark.parametrize(
+    ("failing_calls", "tolerated_rounds"),
+    [
+        pytest.param([(peers, "write_marker"), (FakeNotebook, "write")], 8, id="blocked writes"),
+        pytest.param([(FakeMember, "download_log")], 3, id="slow members"),
+    ],
+)
 def test_blocked_writes_and_slow_members_neither_hide_a_write_nor_make_a_gap(
-    world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch, count: int, what: str, is_last: bool
+    world: World,
+    clock: FakeClock,
+    monkeypatch: pytest.MonkeyPatch,
+    count: int,
+    failing_calls: list[tuple[object, str]],
+    tolerated_rounds: int,
+    is_last: bool,
 ) -> None:
     back_up(world, clock)
     archivers = rounds(world, clock, 4)
@@ -129,15 +142,12 @@ def test_blocked_writes_and_slow_members_neither_hide_a_write_nor_make_a_gap(
         return found
 
     with monkeypatch.context() as patched:
-        if what == "marker":
-            patched.setattr(peers, "write_marker", blocked)
-            patched.setattr(FakeNotebook, "write", blocked)
-        else:
-            patched.setattr(FakeMember, "download_log", blocked)
+        for owner, name in failing_calls:
+            patched.setattr(owner, name, blocked)
         for done in range(count):
             with suppress(SqlError):
                 rounds(world, clock, 1, archivers)
-            assert is_archived() or done < 3 or what == "marker"
+            assert is_archived() or done < tolerated_rounds
     rounds(world, clock, 1, archivers)
     assert (is_archived(), state(world, clock)) == (True, "good")
 

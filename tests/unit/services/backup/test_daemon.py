@@ -115,28 +115,42 @@ def test_a_restore_keeps_what_the_stack_knows_of_its_repository(world: World, cl
     assert (world.notes["line"].at, "full" in world.notes) == (clock.now, False)
 
 
-@pytest.mark.parametrize(
-    ("event", "member"),
-    [("synced", "galera-2"), *((case, "galera-1") for case in ("hours", "gap", "due", "asked", "gone"))],
-)
-def test_a_scheduled_backup_spares_the_writer_during_an_sst(
-    world: World, clock: FakeClock, event: str, member: str
-) -> None:
+@pytest.fixture
+def postponed(world: World, clock: FakeClock) -> World:
+    """Return a cluster whose scheduled backup waits, because an SST leaves only the writer Synced."""
     world.notes["full"] = Note("galera-3", clock.now)
     clock.now = latest_due(clock.now + 86400, world.agent(1).config.schedule)
     world.members[1].state, world.members[2].state = 2, 1
     assert poll(world) == []
-    if event == "synced":
-        world.members[1].state = 4
-    elif event == "gone":
-        world.members[1].state = world.members[2].state = 0
-    elif event == "hours":
-        clock.now += 3 * 3600
-    elif event == "asked":
-        take.take_when_free(world.agent(1))
-    else:
-        world.notes[event] = Note("galera-1", clock.now)
-    assert poll(world) == [member]
+    return world
+
+
+def test_the_donor_takes_a_postponed_backup_once_it_is_synced(postponed: World) -> None:
+    postponed.members[1].state = 4
+    assert poll(postponed) == ["galera-2"]
+
+
+def test_the_writer_takes_a_postponed_backup_when_the_others_are_gone(postponed: World) -> None:
+    postponed.members[1].state = postponed.members[2].state = 0
+    assert poll(postponed) == ["galera-1"]
+
+
+def test_the_writer_takes_a_backup_that_was_postponed_for_hours(postponed: World, clock: FakeClock) -> None:
+    clock.now += 3 * 3600
+    assert poll(postponed) == ["galera-1"]
+
+
+def test_the_writer_takes_a_requested_backup_during_an_sst(postponed: World) -> None:
+    take.take_when_free(postponed.agent(1))
+    assert poll(postponed) == ["galera-1"]
+
+
+@pytest.mark.parametrize("row", ["gap", "due"])
+def test_the_writer_takes_an_urgent_backup_during_an_sst(
+    postponed: World, clock: FakeClock, row: str
+) -> None:
+    postponed.notes[row] = Note("galera-1", clock.now)
+    assert poll(postponed) == ["galera-1"]
 
 
 @pytest.mark.parametrize("result", ["proof", "untested"])

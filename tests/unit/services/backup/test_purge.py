@@ -65,24 +65,54 @@ def test_neither_parked_members_nor_a_finished_migration_prevent_it(
     assert bool(world.members[0].purged) == purges
 
 
-ROWS = ("gap", "missing", "apart", "unproven", "job", "line")
-
-
-@pytest.mark.parametrize("case", [*ROWS, "room", "small", "recent", "replica", "sst", "lost", "other GTIDs"])
-def test_in_doubt_the_log_stays(world: World, clock: FakeClock, disk: SimpleNamespace, case: str) -> None:
-    if case in ROWS:
-        world.notes[case] = Note("galera-3", clock.now, "other")
-    disk.used, disk.free = {"room": (80, 20), "small": (900, 100)}.get(case, (90, 10))
-    clock.now -= 7200 * (case == "recent")
-    world.members[1].is_followed = case == "replica"
-    world.members[0].state = 1 if case == "sst" else 4
-    if case == "lost":
-        del world.repository.snapshots[3:8]
-    if case == "other GTIDs":
-        token = world.notes["count"].text.encode()
-        for path in world.members[0].volume.glob("log.*"):
-            path.write_bytes(path.read_bytes().replace(token, b"x" * len(token)))
+def watch(world: World) -> tuple[bool, bool]:
+    """Let the first agent check its disk. Return whether it purged the log, and whether it warns about it."""
     purge.watch(world.agent(1))
-    assert not world.members[0].purged
     warns = any(line.what == "binlog" for line in daemon.health_now(world.agent(1)))
-    assert warns == (case not in ("room", "small"))
+    return bool(world.members[0].purged), warns
+
+
+KEPT, KEPT_WITH_WARNING = (False, False), (False, True)
+
+
+@pytest.mark.parametrize(("used", "free"), [(80, 20), (900, 100)], ids=["enough room", "a small log"])
+def test_the_log_stays_if_purging_is_needless_or_would_not_help(
+    world: World, disk: SimpleNamespace, used: int, free: int
+) -> None:
+    disk.used, disk.free = used, free
+    assert watch(world) == KEPT
+
+
+@pytest.mark.parametrize("row", ["gap", "missing", "apart", "unproven", "job", "line"])
+def test_the_log_stays_while_the_notebook_casts_doubt_on_the_archive(
+    world: World, clock: FakeClock, row: str
+) -> None:
+    world.notes[row] = Note("galera-3", clock.now, "other")
+    assert watch(world) == KEPT_WITH_WARNING
+
+
+def test_a_recently_archived_log_stays(world: World, clock: FakeClock) -> None:
+    clock.now -= 7200
+    assert watch(world) == KEPT_WITH_WARNING
+
+
+def test_the_log_stays_while_a_replica_follows_any_member(world: World) -> None:
+    world.members[1].is_followed = True
+    assert watch(world) == KEPT_WITH_WARNING
+
+
+def test_the_log_stays_during_an_sst(world: World) -> None:
+    world.members[0].state = 1
+    assert watch(world) == KEPT_WITH_WARNING
+
+
+def test_the_log_stays_if_the_repository_has_lost_snapshots(world: World) -> None:
+    del world.repository.snapshots[3:8]
+    assert watch(world) == KEPT_WITH_WARNING
+
+
+def test_a_log_with_other_gtids_than_the_archive_stays(world: World) -> None:
+    token = world.notes["count"].text.encode()
+    for path in world.members[0].volume.glob("log.*"):
+        path.write_bytes(path.read_bytes().replace(token, b"x" * len(token)))
+    assert watch(world) == KEPT_WITH_WARNING

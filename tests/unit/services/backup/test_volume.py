@@ -185,20 +185,34 @@ def test_a_restore_ends_a_test_that_is_under_way(world: World, config: Config) -
     assert not (config.backup_dir / "proof").exists()
 
 
-@pytest.mark.parametrize("work", ["nothing", "reads", "writes", "pages"])
+@pytest.mark.parametrize(
+    ("bytes_read", "file_writes", "pages_read", "is_hung"),
+    [
+        pytest.param(0, 0, 0, True, id="nothing"),
+        pytest.param(2 << 20, 0, 0, False, id="reads"),
+        pytest.param(0, 1, 0, False, id="writes"),
+        pytest.param(0, 0, 1, False, id="pages"),
+    ],
+)
 def test_only_a_test_without_progress_is_ended(
-    world: World, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, work: str
+    world: World,
+    monkeypatch: pytest.MonkeyPatch,
+    tmp_path: Path,
+    bytes_read: int,
+    file_writes: int,
+    pages_read: int,
+    is_hung: bool,
 ) -> None:
-    """The job is a real process. Each pause of its supervisor lasts a fake hour."""
-    hours, pages = list[float](), itertools.count(step=int(work == "pages"))
+    """The job is a real process. Each pause of its supervisor lasts a fake hour, with the case's work."""
+    hours, pages = list[float](), itertools.count(step=pages_read)
     lay(tmp_path, "data/shop/t.ibd")
     job = subprocess.Popen(["sh", "-c", "cat >/dev/null; :"], stdin=subprocess.PIPE, process_group=0)
 
     def pause(seconds: float) -> None:
         assert job.stdin
         hours.append(seconds)
-        job.stdin.write(bytes(2 << 20 if work == "reads" or len(hours) == 1 else 0))
-        os.utime(tmp_path / "data/shop/t.ibd", (0, len(hours) * (work == "writes")))
+        job.stdin.write(bytes(2 << 20 if len(hours) == 1 else bytes_read))
+        os.utime(tmp_path / "data/shop/t.ibd", (0, len(hours) * file_writes))
         if len(hours) == 6:
             (tmp_path / "asking").unlink()
 
@@ -208,4 +222,4 @@ def test_only_a_test_without_progress_is_ended(
     monkeypatch.setattr(prover, "Client", lambda *_: Mock(query=lambda _: [["pages", next(pages)]]))
     with job, locked(tmp_path / "asking"):
         status = prover._supervise(world.agent(1), tmp_path, job.pid, is_test=True)
-    assert (status == "hung") == (work == "nothing")
+    assert (status == "hung") == is_hung

@@ -47,18 +47,32 @@ def alerts(agent):
     return [line.split('"')[1] for line in lines if "overdue" in line and line.endswith(" 1")]
 
 
-@pytest.mark.parametrize("what", ["members", "rows"])
-def test_the_third_failure_alerts_until_an_attempt_succeeds(cluster, what):
-    cluster.barrier.side_effect = BarrierError("late") if what == "members" else None
-    cluster.members["b"].locked = (2,)
-    agent = comparer.Comparer(cluster)
+def assert_the_third_failure_alerts(cluster, agent, alert):
     seconds, fired = zip(*((cluster.attempt(agent), alerts(agent)) for _ in range(5)), strict=True)
-    assert fired == ([], [], [what], [what], [what])
+    assert fired == ([], [], [alert], [alert], [alert])
     assert seconds[2] < seconds[3] < seconds[4]
-    assert agent.failure == "late" if what == "members" else name(2) in agent.rows.skipped
+
+
+def assert_a_success_ends_the_alert(cluster, agent):
     cluster.barrier.side_effect, cluster.members["b"].locked = None, ()
     cluster.attempt(agent)
     assert (alerts(agent), agent.failure, bool(agent.rows.whole)) == ([], "", True)
+
+
+def test_a_failing_barrier_alerts_from_the_third_attempt_until_one_succeeds(cluster):
+    cluster.barrier.side_effect, cluster.members["b"].locked = BarrierError("late"), (2,)
+    agent = comparer.Comparer(cluster)
+    assert_the_third_failure_alerts(cluster, agent, "members")
+    assert agent.failure == "late"
+    assert_a_success_ends_the_alert(cluster, agent)
+
+
+def test_a_locked_table_alerts_from_the_third_attempt_until_one_succeeds(cluster):
+    cluster.barrier.side_effect, cluster.members["b"].locked = None, (2,)
+    agent = comparer.Comparer(cluster)
+    assert_the_third_failure_alerts(cluster, agent, "rows")
+    assert name(2) in agent.rows.skipped
+    assert_a_success_ends_the_alert(cluster, agent)
 
 
 def test_a_restart_does_not_postpone_an_overdue_first_pass(cluster):
