@@ -15,6 +15,8 @@ IN_MEMORY := -o tmp_path_retention_policy=failed
 
 # Finds scripts by their shebang or shellcheck directive, since many have no extension.
 SHELL_FILES = git grep -lIE -e '^\#!/(usr/)?bin/(env )?(ba|da)?sh' -e '^\# shellcheck shell=' -- ':!*.py' ':!*.md' ':!Makefile'
+# These share their variables, so they are checked as one program: once for MariaDB, once for Percona with etcd.
+MEMBER_PARTS := services/galera/entrypoint services/galera/*.sh
 # The packages that also run on macOS.
 WORKSTATION := settings components providers client operations status commands tools galera_swarm
 DOCKERFILES = git ls-files -- '*Dockerfile' '*Dockerfile.*'
@@ -271,7 +273,9 @@ lint: venv ## check style, types, import layers, shell scripts and Dockerfiles
 	@$(VENV)/mypy
 	@$(VENV)/mypy --platform darwin --cache-dir .mypy_cache/darwin $(WORKSTATION:%=-p %)
 	@$(VENV)/lint-imports
-	@$(SHELL_FILES) | xargs -r $(VENV)/shellcheck
+	@$(SHELL_FILES) $(MEMBER_PARTS:%=':!%') | xargs -r $(VENV)/shellcheck services/galera/bootstrap/stock.sh
+	@$(VENV)/shellcheck --check-sourced services/galera/entrypoint
+	@$(VENV)/shellcheck --check-sourced --source-path=services/galera/percona:services/galera/etcd services/galera/entrypoint
 	@$(DOCKERFILES) | xargs -r $(VENV)/hadolint
 
 .PHONY: docs

@@ -1,6 +1,4 @@
 # shellcheck shell=bash
-# shellcheck source=/dev/null
-# shellcheck disable=SC2154 # names of the files sourced here
 # Functions for accounts.py. They run in a member's container, of any release.
 . "${program_dir:=/opt/galera-swarm}/member.sh"
 . "$program_dir/server.sh"

@@ -1,13 +1,16 @@
 # shellcheck shell=bash
-# shellcheck source=/dev/null
-# shellcheck disable=SC2154 # names of the files sourced here
 # Runs in a member's container, of any release. Prints the member's notes as it sends them to its peers, then NAME=VALUE lines.
 # The notes are stale while mariadbd hangs, so mariadbd is queried too.
 set -uo pipefail
 : "${program_dir:=/opt/galera-swarm}"
-for part in member view lineage state vote exchange donor server; do
-    . "$program_dir/$part.sh"
-done
+. "$program_dir/member.sh"
+. "$program_dir/view.sh"
+. "$program_dir/lineage.sh"
+. "$program_dir/state.sh"
+. "$program_dir/vote.sh"
+. "$program_dir/exchange.sh"
+. "$program_dir/donor.sh"
+. "$program_dir/server.sh"
 
 read_state() { # LOGIN; sets sql to the rows or the error
     sql=$(timeout 4 "$client" --defaults-file="$1" -NBe "SET SESSION sql_select_limit = 100;

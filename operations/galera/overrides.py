@@ -62,7 +62,7 @@ def apply_override(outputs: Outputs, judge: Judge, *, named: str, forced: str, c
     must_agree(seen, again, chosen)
     member = next(member for member in members if member.name == chosen)
     acts_now = "yes" if override.acts_now else "no"
-    before = f"word={override.name} value={shlex.quote(override.value)} acts_now={acts_now}\n"
+    before = f"name={override.name} value={shlex.quote(override.value)} acts_now={acts_now}\n"
     with connect(member.target, deadline_seconds=_SSH_SECONDS) as session:
         script = before + (SCRIPTS / "override.sh").read_text()
         ran = in_member(session, member.service, script, seconds=OVERRIDE_SECONDS)

@@ -1,6 +1,4 @@
 # shellcheck shell=bash
-# shellcheck source=/dev/null
-# shellcheck disable=SC2154 # names of the files sourced here
 # Runs in the container of a member that has lost its quorum, and makes its component Primary.
 #
 # As with every bootstrap, the position is first added to the lineage, so that a returning member with later transactions
@@ -8,17 +6,18 @@
 set -uo pipefail
 : "${program_dir:=/opt/galera-swarm}"
 : "${member_log:=/proc/1/fd/1}" # the container's log
-for part in member view lineage server; do
-    . "$program_dir/$part.sh"
-done
-readonly patience=20
+. "$program_dir/member.sh"
+. "$program_dir/view.sh"
+. "$program_dir/lineage.sh"
+. "$program_dir/server.sh"
+readonly wait_seconds=20
 
 main() {
     local uuid seqno before
     exec {lock}>"$run_dir/promote.lock"
     take_lock "$lock" now || refuse "another promotion of this member is under way"
     [[ $(phase) == nonprimary ]] || refuse "it is $(phase), and only a member that runs without quorum can be promoted"
-    client_config "$run_dir/promote.cnf" root <(password_of_root) ||
+    client_config "$run_dir/promote.cnf" root <(read_root_password) ||
         refuse "its settings cannot be written"
     seqno=$(status_of wsrep_last_committed) || refuse "its server does not answer root: $seqno"
     uuid=$(noted "$run_dir/status") uuid=${uuid##* }
@@ -30,8 +29,8 @@ main() {
         say "promoted by the operator at $uuid:$seqno"
         { say "promoted by the operator at $uuid:$seqno" >>"$member_log"; } 2>/dev/null || :
     else
-        give_back "$before"
-        refuse "it did not become Primary within $patience s: $(noted "$run_dir/promote.out" "no error was reported")"
+        restore_lineage "$before"
+        refuse "it did not become Primary within $wait_seconds s: $(noted "$run_dir/promote.out" "no error was reported")"
     fi
 }
 
@@ -40,7 +39,7 @@ bootstrap() {
     sql "SET GLOBAL wsrep_provider_options='pc.bootstrap=true'" || sql "SET GLOBAL wsrep_provider_pc_bootstrap=ON"
 }
 
-password_of_root() { # prefers the operator's: during a rotation, the server's password differs from this container's
+read_root_password() { # prefers the operator's: during a rotation, the server's password differs from this container's
     if [[ -n ${root_password-} ]]; then
         printf '%s\n' "$root_password"
     else
@@ -49,7 +48,7 @@ password_of_root() { # prefers the operator's: during a rotation, the server's p
 }
 
 sql() { # STATEMENT
-    timeout "$patience" "$(program mariadb mysql)" --defaults-file="$run_dir/promote.cnf" \
+    timeout "$wait_seconds" "$(program mariadb mysql)" --defaults-file="$run_dir/promote.cnf" \
         --loose-skip-print-query-on-error --connect-timeout=5 -NBe "$1" 2>&1
 }
 
@@ -60,7 +59,7 @@ status_of() { # NAME: its value, or the client's error
 }
 
 await_primary() {
-    local until=$((SECONDS + patience))
+    local until=$((SECONDS + wait_seconds))
     while ((SECONDS < until)); do
         [[ $(status_of wsrep_cluster_status) != Primary ]] || return 0
         pause 0.3
@@ -68,7 +67,7 @@ await_primary() {
     return 1
 }
 
-give_back() { # LINEAGE as it was
+restore_lineage() { # LINEAGE as it was
     if [[ -n $1 ]]; then
         note_durably "$keep_dir/lineage" "$1"
     else

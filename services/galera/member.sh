@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Shared by all of a member's scripts: paths, logging, and its small state files ("notes").
 # Writes only to keep_dir and run_dir.
 

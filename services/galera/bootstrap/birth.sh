@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # The initial bootstrap ("birth" in stored names). It happens once per cluster, and only with a permit from ClusterBirth.
 #
 # The data is built in a separate directory, with accounts and init scripts, and then moved into place. After a kill at

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Runs the init scripts once, in name order, against a private server on the new data. They may be scripts written for
 # the official image (stock.sh), or dumps of other servers (adapt_dump and recreate_accounts in flavor.sh).
 

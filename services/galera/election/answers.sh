@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # the parsed table belongs to decide
 # Questions about a member's answer that several rules ask.
 # Reads: self, answered, known and field, which decide.sh describes.
 

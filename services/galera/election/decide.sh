@@ -42,19 +42,12 @@
 #             changes
 #   ahead     park: the members of the Primary component that continued without this member's transactions
 
-# shellcheck source=services/galera/election/lineage.sh
 . "${BASH_SOURCE[0]%/*}/lineage.sh"
-# shellcheck source=services/galera/election/table.sh
 . "${BASH_SOURCE[0]%/*}/table.sh"
-# shellcheck source=services/galera/election/answers.sh
 . "${BASH_SOURCE[0]%/*}/answers.sh"
-# shellcheck source=services/galera/election/join.sh
 . "${BASH_SOURCE[0]%/*}/join.sh"
-# shellcheck source=services/galera/election/preconditions.sh
 . "${BASH_SOURCE[0]%/*}/preconditions.sh"
-# shellcheck source=services/galera/election/last_view.sh
 . "${BASH_SOURCE[0]%/*}/last_view.sh"
-# shellcheck source=services/galera/election/winner.sh
 . "${BASH_SOURCE[0]%/*}/winner.sh"
 
 # The first rule that applies decides. A rule, like each _park_, _wait_ and _hold_ function within it, either

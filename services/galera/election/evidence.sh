@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Explains a verdict in the log: each member's answer, who is missing, and what would end the wait.
 
 state_text() { # DATA UUID SEQNO SAFE [FLAW]

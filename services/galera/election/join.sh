@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # the parsed table belongs to decide
 # Rule 1: if a member is Primary, join it, unless that would lose data or connect two clusters.
 # Reads: self, waited, answered and field. decide.sh describes them, and what a rule returns.
 

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # the parsed table belongs to decide
 # Rules 7 and 8: any member of the last Primary view may hold the newest transaction, so all of them must
 # report their positions before an election.
 # Reads: self, absent, answered, known, conflict and field. decide.sh describes them, and what a rule returns.

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # The lineage: the points SEQNO/ID at which this cluster was bootstrapped again or promoted, oldest first; "-" if
 # none.
 #

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # the parsed table belongs to decide
 # Rules 2 to 6: no member is Primary, but this member cannot take part in an election, or not yet.
 # Reads: self, answered and field. decide.sh describes them, and what a rule returns.
 

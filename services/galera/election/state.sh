@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Determines what this member's volume holds, and the data's position. docs/explanation/recovery.md lists the states.
 #
 # Sets data, uuid, seqno, safe and flaw (see decide.sh); and why, when data is unknown.
@@ -119,7 +118,7 @@ forget_overrides() { # NAME...
 
 recover_state() {
     local position found before=""
-    local -a failed=()
+    local -a failed_files=()
     [[ $saved_uuid != "$null_uuid" || -n $mark ]] || before=$(table_definitions)
     position=$(run_recovery | recovered_position)
     if [[ ! $position =~ ^($uuid_pattern):(-?[0-9]+)$ ]]; then
@@ -144,9 +143,9 @@ recover_state() {
         [[ $mark != unsynced ]] || flaw=ddl
         # 4. The last write failed here, and the container may have ended before the vote on that failure.
         #    A table that was filled after the failure shows that the vote was over, and may have the only copy of its rows.
-        mapfile -t failed < <(failed_write_sets "$seqno")
-        [[ $flaw != no || -n $mark ]] || flaw=$(copied_table_flaw "${failed[@]}")
-        [[ ${#failed[@]} == 0 || $flaw == filled ]] || flaw=ddl
+        mapfile -t failed_files < <(failed_write_sets "$seqno")
+        [[ $flaw != no || -n $mark ]] || flaw=$(copied_table_flaw "${failed_files[@]}")
+        [[ ${#failed_files[@]} == 0 || $flaw == filled ]] || flaw=ddl
     fi
 }
 

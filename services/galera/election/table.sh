@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2004,SC2034,SC2154 # the arrays are decide's own, and associative
+# shellcheck disable=SC2004 # the arrays are decide's own, and associative
 # Parses the input of decide.sh into the arrays known (members that answered), conflict (members that answered with
 # two epochs) and field (MEMBER.KEY), and has the predicates that the rules share. Pure, like decide.sh.
 

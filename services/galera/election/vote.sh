@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Voting prevents two simultaneous bootstraps, whichever peers each candidate reached. A candidate needs the vote of
 # every member that answered or is required, and each member, the candidate too, votes for one candidate at a time.
 #

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # the parsed table belongs to decide
 # Rules 9 and 10: every required member has reported its position, and the member with the best data wins.
 # Reads: self, answered and field. decide.sh describes them, and what a rule returns. VIEW and REQUIRED come
 # from last_view.sh.

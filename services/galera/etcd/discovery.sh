@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Peer discovery in mode `homogeneous`: every few seconds, each member registers its address and state in etcd, under a
 # lease, so that a dead member's entry expires. etcd also records what must happen only once:
 #   /galera/CLUSTER/nodes/MEMBER   a member's address, state, uuid, seqno and SST bytes, under its lease
@@ -9,7 +8,6 @@
 # The rules of decide.sh still apply: etcd supplies addresses, and peers are queried directly. While etcd is down, no
 # member may bootstrap, but a Primary component is still found through the DNS name that Synced members share.
 
-# shellcheck source=services/galera/etcd/etcd.sh
 . "${BASH_SOURCE[0]%/*}/etcd.sh"
 
 : "${etcd_authority:=/opt/galera-swarm/etcd-authority.pem}"

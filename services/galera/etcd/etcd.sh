@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # A client for etcd's v3 JSON gateway, over TLS with a client certificate. It uses socat, which the image has for SST.
 #
 # Keys and values are base64 and numbers are digit strings, so a response has no escapes, and no white space or
@@ -28,7 +27,7 @@ etcd_call() { # PATH BODY
 }
 
 _etcd_request() { # ENDPOINT PATH BODY
-    local reply head body
+    local reply body
     # HTTP/1.0 avoids chunked responses. shut-none keeps the connection open for writing, because the server treats a
     # half-close as a cancelled request.
     reply=$(printf 'POST %s HTTP/1.0\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %s\r\n\r\n%s' \

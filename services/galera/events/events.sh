@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Runs each event (CREATE EVENT) on one member, once per due time. By default, an event runs on every member whose
 # data came with it; a new event runs only on the member that received the statement, and stops when that member is
 # lost.

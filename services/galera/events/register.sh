@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # The register of events: a small replicated table, and the session in which a member reads and writes it.
 #   db  name      status              altered                  ran
 #   ''  'runner'  its name, or -      when it was switched     the switch: 1 on, 0 off

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Reads and changes this server's events without replicating the changes. Specific to MariaDB; another Galera flavor
 # replaces this file.
 

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Peer discovery in mode `ordered`: all members share one name in Swarm's DNS. There is no external registry, so the
 # claim_* hooks allow every decision. Mode `homogeneous` replaces this file with etcd/discovery.sh.
 

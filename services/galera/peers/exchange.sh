@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # The peer protocol on TCP port 4569: a request of one line, and a reply of one line plus its seal.
 #
 # The seal is a SHA-256 hash keyed with the exchange token: without the token, nobody gets a reply or can forge one.

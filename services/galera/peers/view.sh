@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # The last Primary view: the members of the cluster when this member last had quorum. notify writes it.
 # File view: UUID SEQNO NAME,NAME,...   SEQNO is -1 if the view's seqno could not be determined.
 # A Primary view consumes a seqno, like a transaction. The file quiet records the latest run of consecutive views: a

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Replaces MariaDB's flavor.sh for Percona XtraDB Cluster 8.0 (image percona/percona-xtradb-cluster).
 #
 # From the image's Dockerfile and entrypoint (github.com/percona/percona-docker, percona-xtradb-cluster-8.0): mysqld
@@ -14,6 +13,7 @@ readonly recovery_options=(--wsrep-recover --wsrep-cluster-address=gcomm:// --lo
 # files. Dumps lock their tables, which strict mode forbids.
 readonly setup_options=(--wsrep-provider=none --skip-networking --skip-log-bin --innodb-buffer-pool-dump-at-shutdown=OFF
     --event-scheduler=OFF --pxc-strict-mode=PERMISSIVE)
+readonly install_options=() # Only MariaDB needs any.
 
 # Strict mode is set explicitly, or the bootstrapping member would be the only one without it. Telemetry is disabled
 # with loose_, since older servers do not know the option.

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Replaces MariaDB's schedule.sh for Percona XtraDB Cluster. Its events are in the data dictionary, which only
 # statements can change, and ALTER EVENT cannot be prepared.
 

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # names are shared with the files this is sourced beside
 # Which addresses may send a PROXY header (loadBalancer.clientAddress). Any container can join the overlay network, and
 # a load balancer's address changes, so each health check authenticates its sender with `Balancer: NUMBER DIGEST`, a
 # digest of the address and a token (components/load_balancer/client_address.py). The check passes only once the server

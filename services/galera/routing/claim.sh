@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # How a member takes the writer role and gives it up. Named locks exist on one member only, so the next writer
 # starts only when the former writer has no session of the writer port left. The rules have the numbers of
 # "Choosing the writer" in docs/explanation/failover.md. writer.sh describes the files.

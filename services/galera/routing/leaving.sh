@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # names are shared with the files this is sourced beside
 # Closes client sessions without failing a write: all sessions when this member is about to stop, or the sessions of a
 # load balancer that is about to stop.
 #

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Polls the server to decide whether it can serve clients, and caches the result for the health checks.
 
 readonly cache_fresh_us=3000000      # how long a cached health result is valid
+# shellcheck disable=SC2034 # lb-health reads it.
 readonly cache_max_age_us=15000000 # how long a good one is, while the next poll is slow
 readonly max_late_polls=20 max_queued=100 max_queued_polls=10
 

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Chooses the writer, so that all load balancers send writes to the same member without coordinating, and answers
 # their health checks.
 #
@@ -10,7 +9,6 @@
 #   410 no, and close them without a second check
 # A load balancer that is about to stop requests /leaving, and its sessions are closed.
 
-# shellcheck source=services/galera/routing/poll.sh
 . "${BASH_SOURCE[0]%/*}/poll.sh"
 
 readonly stopping_balancers_dir=$run_dir/leavers

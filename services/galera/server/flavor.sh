@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Everything specific to MariaDB: server options, the creation of data and accounts, position recovery, the loading of
 # other servers' dumps, and closing sessions between transactions. Another Galera flavor replaces this file.
 

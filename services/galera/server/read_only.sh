@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # The whole cluster is read-only while the table mysql.galera_swarm_read_only exists: it replicates from another server, or has
 # handed over to its standby. Galera does not replicate read_only, so each member follows the table itself, from its start on.
 

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # MariaDB syncs neither db.opt nor the deletion of a definition. A power cut could therefore undo CREATE, ALTER or DROP
 # DATABASE, DROP TABLE or DROP VIEW on one member, behind its position. Galera rewrites grastate.dat around every DDL
 # statement, and the member syncs those files whenever that has happened.
@@ -13,12 +12,12 @@ schema_sync_loop() {
 
 sync_schema() {
     local saved=$data_dir/grastate.dat stamp=$run_dir/schema_synced
-    local -a since=()
+    local -a newer_than=()
     # The stamp has the time of the last sync. Any other time counts; if the clock went back, everything is synced.
     [[ -e $saved && ($saved -nt $stamp || $saved -ot $stamp) ]] || return 0
-    [[ ! -e $stamp || $saved -ot $stamp ]] || since=(-newer "$stamp")
+    [[ ! -e $stamp || $saved -ot $stamp ]] || newer_than=(-newer "$stamp")
     touch -r "$saved" "$stamp.$BASHPID" &&
-        find "$data_dir" -maxdepth 2 -name '.*' -prune -o '(' -type d -o -name db.opt ')' "${since[@]}" -exec sync {} + &&
+        find "$data_dir" -maxdepth 2 -name '.*' -prune -o '(' -type d -o -name db.opt ')' "${newer_than[@]}" -exec sync {} + &&
         mv -f "$stamp.$BASHPID" "$stamp" && _note_durably "$keep_dir/schema-synced" "$(changed_at "$stamp") $(mounts_id)"
 }
 

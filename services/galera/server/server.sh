@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Configures and starts the server. Options that we control follow the user's files, so they take precedence.
 
 readonly socket=/run/mysqld/mysqld.sock

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # How a member stops when its container gets a signal.
 #
 # A shell that traps a signal must not run $(...). If the signal is pending when bash 5.2 parses a command substitution,

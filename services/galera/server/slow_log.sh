@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # names are shared with the files this is sourced beside
 # Rotates the slow log, which the server cannot do. `galera-swarm logs --slow` reads these two files in the volume:
 #   slow-log         the path of the current file       slow-log.1   the previous file
 

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # names are shared with the files this is sourced beside
 # The certificates for clients and for traffic between members. The latter has its own CA, since any certificate from
 # that CA can join the cluster. The Pulumi program writes them to a volume that only root can read
 # (providers/galera/tls_files.py). The database server uses copies in memory, and reloads them while it runs. Each

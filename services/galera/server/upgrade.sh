@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # The system tables (the database mysql) belong to one release series, such as 10.11. A newer server runs on them, but
 # lacks some features until mariadb-upgrade has run. Each member upgrades its own tables without replicating the
 # statements, since the others may still run the older server.

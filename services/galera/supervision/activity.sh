@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Determines whether a server whose position does not advance is working on a transaction, from the kernel's thread
 # and disk counters, and if not, what it waits for. examine_stall keeps the counters. In doubt, the server is working.
 
@@ -43,7 +42,7 @@ is_out_of_space() { [[ -n $(room_left 1024) ]]; }
 #   since_dump the samples since a query of mariadb-dump or mydumper was seen
 # While flow is mute, the status is not queried, so now, desynced and waiting keep their values.
 find_threads() { # 1 if the server was too slow
-    local id user command seconds state statement answered=""
+    local id user command seconds state statement has_status=""
     local query="SHOW PROCESSLIST; SELECT 'thread', CONCAT(id, ':', tid) FROM information_schema.processlist"
     local -A counts=()
     cause=stalled threads="" has_commits="" since_dump=$((${since_dump:-0} + 1))
@@ -52,7 +51,7 @@ find_threads() { # 1 if the server was too slow
     while IFS=$'\x1f' read -r id user _ _ command seconds state statement _; do
         case $id in
         thread) [[ -z ${counts[${user%:*}]-} ]] || threads+=" ${user#*:}" ;;
-        wsrep_last_committed) sampled_seqno=$user answered=yes ;;
+        wsrep_last_committed) sampled_seqno=$user has_status=yes ;;
         wsrep_local_state) desynced=${user//[!2]/} ;;
         wsrep_local_recv_queue) queue_length=$user ;;
         esac
@@ -74,7 +73,7 @@ find_threads() { # 1 if the server was too slow
         esac
     done < <(as_supervisor "$query" | tr '\t' '\037')
     [[ -z $runs_ddl ]] || threads="" cause=${cause%-lock} # DDL uses helper threads (full-text index): count all
-    [[ -n $answered || $flow == mute ]]
+    [[ -n $has_status || $flow == mute ]]
 }
 
 # An idle thread wakes about once a second, for microseconds. A thread starved of CPU is runnable in every sample.

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Lets a client keep a read lock, as dumps do, although this member cannot apply transactions meanwhile. The member
 # queues them without pausing the cluster, takes no new readers, and remains the writer if it is.
 #

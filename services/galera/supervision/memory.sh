@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Ends the client sessions that are about to use up the member's memory. At its limit, a server is often not killed: the
 # kernel keeps evicting and rereading its program, and it stays alive but silent. A client that retries then does the
 # same to the next writer.

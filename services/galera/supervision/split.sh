@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Split brain: two Primary components with one cluster UUID. Galera prevents a minority from becoming Primary, but the
 # operator may promote one while the majority is unreachable, or frozen and Primary again when it resumes. The two
 # components no longer look for each other, so they would diverge forever.

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # A server that stops applying stays Synced: Galera has no timeout for an applier. Its readers get old rows, and once its
 # receive queue is full, flow control pauses every write in the cluster. A full disk does that (the binary log waits for space
 # inside the commit order), and so do a disk that hangs and a client's lock, which locks.sh tolerates where it can.
@@ -11,7 +10,6 @@
 # $run_dir/stalled   STATUS CAUSE                 STATUS: the best HTTP status that port 9200 may return
 # $run_dir/in_step   the backlog value at which nothing was waiting to be applied
 
-# shellcheck source=services/galera/supervision/locks.sh
 . "${BASH_SOURCE[0]%/*}/locks.sh"
 
 : "${stall_interval:=0.6}"

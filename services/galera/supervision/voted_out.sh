@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # A member that loses Galera's inconsistency vote leaves the cluster, and an SST overwrites its data. That data may hold changes
 # that were acknowledged and that no other member has, so the event is recorded and the data is moved aside first.
 # So is other data that is not shown to be contained in the cluster's.

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Supervises a running server: completes the initial bootstrap, reports SST progress, truncates the log and restarts
 # an unresponsive server. Stops the server for an election if quorum cannot return, or if the component that it is
 # joining is no longer Primary.

@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Crash recovery, rollback, SST and shutdown answer no SQL, and take as long as the data is large. The kernel's
 # counters show their progress. $run_dir/worked holds the time of the last.
 

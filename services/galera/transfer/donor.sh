@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # What donors and joiners do about state transfers that fail. The rules have the numbers of "Failed transfers"
 # in docs/explanation/recovery.md. donor_choice.sh chooses the donor.
 #

@@ -39,7 +39,6 @@ NAMES_IN = {
     "providers/swarm/": r"\bProof\b",
     "sandbox/cli/faults.py": r"\bmend\b",
     "services/backup/backup_agent/notebook.py": r"\n(born|proof)  ",
-    "services/backup/as-member": r"\bbirth\b",
     "services/galera/": r"\b(confirm_)?birth\b|#   born ",
     "settings/model/load_balancer.py": r"\bDoor\b",
     "settings/running.py": r"\ntold = ",

@@ -150,7 +150,7 @@ def test_shows_confirms_sends_and_shows_again(reach: Any, capsys: pytest.Capture
     server = FakeServer(completed(ANSWER), completed(ANSWER), completed("is Primary\n"), primary)
     reach(server)
     run_force_bootstrap()
-    assert server.sent[2].startswith(f"word=consent value={UUID}:77 acts_now=yes\n")
+    assert server.sent[2].startswith(f"name=consent value={UUID}:77 acts_now=yes\n")
     shown = capsys.readouterr().out
     assert (
         shown.index("LAST PRIMARY VIEW")
@@ -172,7 +172,7 @@ def test_nothing_is_written(reach: Any, second: str, confirm: bool, words: str) 
     reach(server)
     with pytest.raises(OperationError, match=words):
         run_force_bootstrap(confirm)
-    assert not any(text.startswith("word=") for text in server.sent)
+    assert not any(text.startswith("name=") for text in server.sent)
 
 
 def test_an_override_without_effect_is_an_error(
@@ -199,10 +199,10 @@ def run_override(shell: Shell, name: str, value: str, *, acts_now: str = "yes", 
         'pause() { SECONDS=$((SECONDS + 10)); cp "$file" "$run_dir/seen";'
         f' echo {then} >"$run_dir/phase"; }}\n'
     )
-    script = (SCRIPTS / "override.sh").read_text().replace("readonly patience", pause + "readonly patience")
+    script = (SCRIPTS / "override.sh").read_text().replace("readonly wait_", pause + "readonly wait_")
     return subprocess.run(
         ["bash", "-s"],
-        input=f"word={name} value={value} acts_now={acts_now}\n{script}",
+        input=f"name={name} value={value} acts_now={acts_now}\n{script}",
         capture_output=True,
         text=True,
         env=shell.environment() | {"member_log": str(shell.run_dir / "log")},

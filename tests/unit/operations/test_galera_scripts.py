@@ -53,10 +53,10 @@ FAST = "\npause() { SECONDS=$((SECONDS + 10)); }\n"
 
 
 def run(shell: Shell, script: str, *, before: str = "", **more: str) -> subprocess.CompletedProcess[str]:
-    patience = "readonly patience=20"
+    setting = "readonly wait_seconds=20"
     return subprocess.run(
         ["bash", "-s"],
-        input=before + (SCRIPTS / script).read_text().replace(patience, patience + FAST),
+        input=before + (SCRIPTS / script).read_text().replace(setting, setting + FAST),
         capture_output=True,
         text=True,
         env=shell.environment() | {"member_log": str(shell.run_dir / "log")} | more,
