@@ -59,10 +59,10 @@ def bind(cloud: Cloud, group_id: object, component: int, *, in_force: bool) -> N
     in_force: the component was ordered with groups. Otherwise a group filters only after a restart.
     """
     group = security_group(cloud, group_id)
-    there = bindings(cloud, component=component)
-    if group["id"] in [binding["securityGroupId"] for binding in there]:
+    existing = bindings(cloud, component=component)
+    if group["id"] in [binding["securityGroupId"] for binding in existing]:
         return
-    if len(there) >= LIMITS["SECURITY_GROUPS_PER_NETWORK_COMPONENT"]:
+    if len(existing) >= LIMITS["SECURITY_GROUPS_PER_NETWORK_COMPONENT"]:
         refuse(f"Network component {component} has as many security groups as it can have.")
     if len(bindings(cloud, group_id=group["id"])) >= LIMITS["NETWORK_COMPONENTS_PER_SECURITY_GROUP"]:
         refuse(f"Security group {group['id']} has as many network components as it can have.")
@@ -70,7 +70,7 @@ def bind(cloud: Cloud, group_id: object, component: int, *, in_force: bool) -> N
         "id": cloud.store.next_id(BINDING),
         "networkComponentId": component,
         "securityGroupId": group["id"],
-        "inForce": in_force or any(binding["inForce"] for binding in there),
+        "inForce": in_force or any(binding["inForce"] for binding in existing),
     }
     cloud.store.put_object(BINDING, made)
 

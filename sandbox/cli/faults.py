@@ -28,7 +28,7 @@ from tools.terminal.layout import show as show_table
 
 #: Seconds to retry `docker pause`, which gives up quickly if a server keeps starting new processes.
 FREEZE_SECONDS = 60.0
-_GAVE_UP = "unable to freeze"
+_FREEZE_FAILED = "unable to freeze"
 
 FIELDS = (
     "kind",
@@ -108,7 +108,7 @@ def node(options: Namespace) -> int:
         _freeze_together(docker, layout, [server.guest_id for server in servers])
     for server in servers:
         NODE_ACTIONS[options.action](docker, layout, server.guest_id)
-        Progress().say(f"{server.fqdn}: {options.action}")
+        Progress().show(f"{server.fqdn}: {options.action}")
     return 0
 
 
@@ -130,7 +130,7 @@ def _crash(docker: Docker, layout: Layout, guest_id: int) -> None:
     try:
         disk = drop_unsynced_writes(docker, layout, guest_id)
     except WritesKeptError as error:
-        Progress().say(f"server {guest_id} keeps its unsynced writes: {error}")
+        Progress().show(f"server {guest_id} keeps its unsynced writes: {error}")
     for verb in ("kill", "wait"):
         docker.run(verb, layout.container(guest_id), purpose=f"crash server {guest_id}")
     if disk:
@@ -148,7 +148,7 @@ def _freeze(docker: Docker, layout: Layout, guest_id: int) -> None:
     purpose, deadline = f"freeze server {guest_id}", time.monotonic() + FREEZE_SECONDS
     while (done := docker.attempt("pause", layout.container(guest_id), purpose=purpose)).returncode != 0:
         error = last_line(done.stderr)
-        if _GAVE_UP not in error or time.monotonic() > deadline:
+        if _FREEZE_FAILED not in error or time.monotonic() > deadline:
             message = f"Cannot {purpose}: {error}"
             raise DockerError(message)
         time.sleep(0.2)

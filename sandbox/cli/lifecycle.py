@@ -54,13 +54,15 @@ def up(options: Namespace) -> int:
         https_registry.ensure(docker, layout, REGISTRY.tag)
         for image in services:
             if registry.publish(image):
-                progress.say(f"published {image} in the local registry")
+                progress.show(f"published {image} in the local registry")
         back = DockerDriver(layout, profile, images.node, docker).recover()
         if back:
-            progress.say(f"restarted the servers that were down: {len(back)}")
+            progress.show(f"restarted the servers that were down: {len(back)}")
         serving.ensure_running(layout, options.provision_seconds, progress)
         _write_slcli_conf(layout)
-        progress.say(f"the sandbox is up: {serving.ENDPOINT}; SLCLI_CONFIG=.sandbox/slcli.conf slcli vs list")
+        progress.show(
+            f"the sandbox is up: {serving.ENDPOINT}; SLCLI_CONFIG=.sandbox/slcli.conf slcli vs list"
+        )
     return 0
 
 
@@ -81,7 +83,7 @@ def make_images(
     ]
     systems = [resolve_system(code) or code for code in options.os]
     for code in sorted(set(systems) - {release.os_code for release in RELEASES}):
-        progress.say(f"there are no servers with {code} here: an order of it gets Debian 12")
+        progress.show(f"there are no servers with {code} here: an order of it gets Debian 12")
     nodes, services = images.nodes(systems), sources_of(names, published)
     # Two at a time, so that the bases of two Debian releases are built in parallel.
     with ThreadPoolExecutor(max_workers=2) as pool:
@@ -101,10 +103,10 @@ def down(options: Namespace) -> int:
         _remove(docker, layout, progress)
         if options.images:
             for name in Images(docker, layout, progress).remove():
-                progress.say(f"removed the image {name}")
+                progress.show(f"removed the image {name}")
             shutil.rmtree(layout.state)
         else:
-            progress.say(
+            progress.show(
                 "kept the images and the registry's data for the next up ('down --images' removes them)"
             )
     return 0
@@ -114,17 +116,17 @@ def _down_others(docker: Docker, layout: Layout, progress: Progress) -> int:
     found = {name: path for name, path in sandboxes(docker).items() if name != layout.sandbox_id}
     left = serving.elsewhere(layout)
     for pid, served in left.items():
-        progress.say(f"stopping the API of {served}")
+        progress.show(f"stopping the API of {served}")
         serving.end(pid)
     for name, checkout in sorted(found.items()):
-        progress.say(f"removing the sandbox of {checkout or name}")
+        progress.show(f"removing the sandbox of {checkout or name}")
         if checkout and checkout.is_dir():
             _remove(docker, Layout(checkout), progress)
         else:
             disks = Disks(Layout(checkout).disks) if checkout else None
             _remove_objects(docker, label_of(name), progress, disks=disks)
     if not found and not left:
-        progress.say("no other checkout has a sandbox on this machine")
+        progress.show("no other checkout has a sandbox on this machine")
     return 0
 
 
@@ -143,7 +145,7 @@ def sandboxes(docker: Docker) -> dict[str, Path | None]:
 def _remove(docker: Docker, layout: Layout, progress: Progress) -> None:
     """Remove one checkout's sandbox, except its images and the registry's data."""
     if serving.stop(layout):
-        progress.say("stopped the API")
+        progress.show("stopped the API")
     _remove_objects(docker, layout.label, progress, disks=Disks(layout.disks))
     for path in (layout.slcli_conf, layout.known_hosts, layout.host_report):
         path.unlink(missing_ok=True)
@@ -161,7 +163,7 @@ def _remove_objects(docker: Docker, label: str, progress: Progress, disks: Disks
     _remove_labelled(docker, label, "volumes", ["volume", "ls"], ["volume", "rm"])
     # Only images captured from servers have the label. Others are shared by all sandboxes.
     _remove_labelled(docker, label, "images", ["image", "ls"], ["rmi", "--force"])
-    progress.say(f"removed {removed} containers with their disks, and the networks")
+    progress.show(f"removed {removed} containers with their disks, and the networks")
 
 
 @contextmanager
@@ -172,7 +174,7 @@ def exclusive(layout: Layout, progress: Progress) -> Iterator[None]:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            progress.say("waiting for another 'up' or 'down' to finish")
+            progress.show("waiting for another 'up' or 'down' to finish")
             fcntl.flock(lock, fcntl.LOCK_EX)
         yield
 

@@ -126,7 +126,7 @@ def ensure_running(layout: Layout, provision_seconds: float, progress: Progress)
         words = Path(f"/proc/{pid}/cmdline").read_bytes().decode(errors="replace").split("\0")
         if words[1:-1] == wanted[1:] and _answers():
             return
-        progress.say("restarting the API: its code or its provision time changed")
+        progress.show("restarting the API: its code or its provision time changed")
         stop(layout)
     elif _answers():
         message = (
@@ -134,7 +134,7 @@ def ensure_running(layout: Layout, provision_seconds: float, progress: Progress)
             "run 'galera-swarm sandbox down' there, or the same with --others here."
         )
         raise HostError(message)
-    progress.say(f"starting the API at {ENDPOINT}")
+    progress.show(f"starting the API at {ENDPOINT}")
     _start(layout, wanted)
 
 

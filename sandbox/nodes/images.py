@@ -73,8 +73,8 @@ class Images:
     def nodes(self, os_codes: Collection[str]) -> list[ImageSource]:
         """Return the server images for these systems; without any, an existing one, or Debian 12's."""
         asked = list(dict.fromkeys(NODES[release_of(code)] for code in os_codes))
-        there = (each for each in NODES.values() if self._docker.inspect("image", each.tag) is not None)
-        return asked or [next(there, NODES[BOOKWORM])]
+        present = (each for each in NODES.values() if self._docker.inspect("image", each.tag) is not None)
+        return asked or [next(present, NODES[BOOKWORM])]
 
     def has(self, name: str) -> bool:
         """Return whether the image is on this machine."""
@@ -116,7 +116,7 @@ class Images:
             "image", "rm", name, purpose=f"remove the image {name}", timeout_seconds=120.0
         )
         if done.returncode != 0:
-            self._progress.say(f"the image {name} stays: {last_line(done.stderr)}")
+            self._progress.show(f"the image {name} stays: {last_line(done.stderr)}")
         return done.returncode == 0
 
     def _build_with_go(self, source: ImageSource) -> None:
@@ -146,7 +146,7 @@ class Images:
                 environment=environment,
                 timeout_seconds=BUILD_SECONDS,
             )
-        self._progress.say(f"built {source.tag}")
+        self._progress.show(f"built {source.tag}")
         if source.upstream is None:
             self._remove_outdated(source)
 

@@ -23,7 +23,7 @@ class Progress:
         """Return the time since the command began."""
         return time.monotonic() - self._began
 
-    def say(self, text: str) -> None:
+    def show(self, text: str) -> None:
         """Show one step."""
         print(f"[{self.seconds:6.1f}s] {text}", file=self._stream, flush=True)
 
@@ -31,13 +31,13 @@ class Progress:
     def during(self, text: str, usual_seconds: float | None = None) -> Iterator[None]:
         """Show a step that may be long: at its start, then now and again how long it has been under way."""
         began, ended = time.monotonic(), threading.Event()
-        self.say(text + (f" (usually {usual_seconds:.0f} s)" if usual_seconds else ""))
+        self.show(text + (f" (usually {usual_seconds:.0f} s)" if usual_seconds else ""))
 
         def report() -> None:
             while not ended.wait(EVERY_SECONDS):
                 taken = time.monotonic() - began
                 rest = (usual_seconds or 0.0) - taken
-                self.say(f"  {text}: {taken:.0f} s" + (f", about {rest:.0f} s left" if rest > 0 else ""))
+                self.show(f"  {text}: {taken:.0f} s" + (f", about {rest:.0f} s left" if rest > 0 else ""))
 
         reporter = threading.Thread(target=report, daemon=True)
         reporter.start()

@@ -27,7 +27,7 @@ class Pulls:
         with self._progress.during(f"pulling {name}"):
             reason = self._pulled(name)
         if reason is not None:
-            self._progress.say(f"no registry serves {name} ({reason})")
+            self._progress.show(f"no registry serves {name} ({reason})")
         return reason
 
     def _pulled(self, name: str) -> str | None:

@@ -48,10 +48,10 @@ def _search(cloud: Cloud, call: Call) -> list[dict[str, Any]]:
     conditions = [(name, text) for name, text in terms if name != _TYPE]
     kinds = [kind for kind in _KINDS if kind in requested_kinds or not requested_kinds]
     for name in {name for name, _ in conditions if name}:
-        knowing = [kind for kind in kinds if _has(kind, name)]
-        if kinds and not knowing:
+        kinds_with_field = [kind for kind in kinds if _has(kind, name)]
+        if kinds and not kinds_with_field:
             refuse_unimplemented(f"the property '{name}' to search by")
-        kinds = knowing
+        kinds = kinds_with_field
     return [
         {
             "relevanceScore": "1",
