@@ -82,9 +82,9 @@ def in_cluster_zone(definition: str, query: Query, *settings: str) -> str:
     (zone,) = query("SELECT QUOTE(@@global.time_zone)")
     local = {}
     for time in _TIME.finditer(definition):
-        there = f"CONVERT_TZ({time['value']}, '+00:00', {zone})"
-        is_unique = f"CONVERT_TZ({there}, {zone}, '+00:00') = {time['value']}"
-        (local[time["value"]],) = query(f"SELECT IF({is_unique}, QUOTE({there}), '')")
+        converted = f"CONVERT_TZ({time['value']}, '+00:00', {zone})"
+        is_unique = f"CONVERT_TZ({converted}, {zone}, '+00:00') = {time['value']}"
+        (local[time["value"]],) = query(f"SELECT IF({is_unique}, QUOTE({converted}), '')")
     if all(local.values()):
         definition = _TIME.sub(lambda time: _with(time, local[time["value"]]), definition)
     else:  # only UTC can name a time in the hour that repeats when daylight saving time ends

@@ -36,7 +36,7 @@ _CHECK_SECONDS = 300
 #: Seconds for which a gap is not reported: another agent may fill it, or a backup is already due.
 _REPAIR_SECONDS = 55
 #: Seconds for which a member is skipped after it has failed to archive.
-_EXCUSED_SECONDS = 600
+_SKIPPED_SECONDS = 600
 _SUPERSEDED = 10
 #: Minimum free space on the repository's disk. Archiving continues for longer than backups do.
 _FREE_PERCENT = 5
@@ -45,8 +45,8 @@ _FREE_PERCENT = 5
 def archiving_member(notes: Notes, members: list[Standing]) -> str:
     """Return the member that archives now; empty if none takes writes."""
     names = archivers(members)
-    excused = notes["nologs"].member if notes["nologs"].at > now() - _EXCUSED_SECONDS else ""
-    return next((name for name in names if name != excused), names[0] if names else "")
+    skipped_member = notes["nologs"].member if notes["nologs"].at > now() - _SKIPPED_SECONDS else ""
+    return next((name for name in names if name != skipped_member), names[0] if names else "")
 
 
 class Archiver:
@@ -101,12 +101,12 @@ class Archiver:
 
     def _archive(self, notes: Notes, members: list[Standing]) -> None:
         agent, at = self._agent, now() - 1
-        occasion = ([(member.id, member.state) for member in members], now() // _CHECK_SECONDS)
+        circumstances = ([(member.id, member.state) for member in members], now() // _CHECK_SECONDS)
         is_idle = int(agent.cluster.own.status("wsrep_last_committed")) == self._seqno
         is_idle &= bool(candidates(members))  # a desynced member may just have stopped applying
-        compares = not is_idle and (not self._files or occasion != self._compared)
+        compares = not is_idle and (not self._files or circumstances != self._compared)
         line = timeline.checked(agent, notes, compares=compares)
-        self._compared = occasion if compares else self._compared
+        self._compared = circumstances if compares else self._compared
         if line.name != self._line:
             self._line, self._line_since, self._files, is_idle = line.name, now(), [], False
         if self._files and is_idle and abs(now() - self._at) < _IDLE_SECONDS:
@@ -221,12 +221,12 @@ class Archiver:
         agent, missing, full = self._agent, notes["missing"], notes["full"]
         is_overdue = bool(missing.at) and now() - missing.at > _REPAIR_SECONDS
         is_young = abs(now() - self._line_since) <= _REPAIR_SECONDS
-        occasion = (full, missing, is_young, now() // _CHECK_SECONDS)
-        if occasion != self._examined or is_overdue:
+        circumstances = (full, missing, is_young, now() // _CHECK_SECONDS)
+        if circumstances != self._examined or is_overdue:
             catalogue = agent.repository.owned()
             self._highest_rank = catalogue.highest_rank
             backups = [backup for backup in catalogue.backups if backup.line == self._line]
-            self._examined, point = occasion, timeline.last_point(agent)
+            self._examined, point = circumstances, timeline.last_point(agent)
             self._unreached = self._fill_gaps(catalogue, notes, is_overdue=is_overdue)
             if backups and (skip := walk(catalogue, backups[-1]).unknown()):
                 self._unreached = str(skip)

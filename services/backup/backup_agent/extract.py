@@ -145,8 +145,8 @@ def _begin(agent: Agent, loader: Loader, request: Request, copy: Copy) -> None:
     if comment is not None:
         ours = {"", LEFT_OUT, *(table.name.name for table in copy.tables)}
         ours |= {program.name.name for program in copy.programs}
-        there = {name for database, name in present if database == request.into}
-        if others := sorted(there - ours):
+        existing = {name for database, name in present if database == request.into}
+        if others := sorted(existing - ours):
             message = (
                 f"{into} is an unfinished restore, but has {identifier(others[0])}, which is not part of this"
                 " one; nothing was changed: drop that database, or choose another name for --into"

@@ -63,11 +63,11 @@ def _pipe() -> Iterator[tuple[IO[bytes], IO[bytes]]]:
 
 
 def save(
-    agent: Agent, tags: Sequence[str], is_ready: Callable[[], bool], attend: Callable[[int], None]
+    agent: Agent, tags: Sequence[str], is_ready: Callable[[], bool], on_progress: Callable[[int], None]
 ) -> Taken:
     """Streams the member's data into a snapshot. restic gets EOF only if every earlier stage succeeded.
 
-    is_ready: awaited while restic opens the repository. attend: gets the bytes so far; raises to abort.
+    is_ready: awaited while restic opens the repository. on_progress: gets the bytes so far; raises to abort.
     """
     config, spool = agent.config, agent.config.spool
     remove(spool / "lsn", spool / "target")
@@ -98,13 +98,13 @@ def save(
         for step in (zstd.join, lambda: end(restic), lambda: end(source)):  # last to first
             stack.callback(step)
         while not wait_for(lambda: not zstd.is_alive() or restic.poll() is not None, 5, 0.05):
-            attend(zstd.size)
+            on_progress(zstd.size)
         if not wait_for(lambda: restic.poll() is not None, 2 if zstd.status else 0):
             if status := zstd.status or source.wait():
                 raise _copy_fault(status, text_of(spool / "backup.log"), config.memory_mb)
             packed_in.close()
             while not wait_for(lambda: restic.poll() is not None, 5, 0.05):
-                attend(zstd.size)
+                on_progress(zstd.size)
         if restic.returncode or not packed_in.closed:
             raise agent.repository.restic.fault(restic.returncode, text_of(spool / "take.err"))
     return _read_info(spool / "lsn", zstd.size)

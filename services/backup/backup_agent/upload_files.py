@@ -69,15 +69,15 @@ def _place(entry: tarfile.TarInfo, content: IO[bytes] | None, root: Path, mark: 
         raise BackupError(message)
     with _directory(root, parents) as parent:
         try:
-            there = os.lstat(name, dir_fd=parent)
+            existing = os.lstat(name, dir_fd=parent)
         except FileNotFoundError:
             _create(entry, content, name, parent)
             found.added += not entry.isdir()
             return
-        if entry.isdir() and stat.S_ISDIR(there.st_mode):
-            if there.st_uid == 0:  # an interrupted run may have created it
+        if entry.isdir() and stat.S_ISDIR(existing.st_mode):
+            if existing.st_uid == 0:  # an interrupted run may have created it
                 os.chown(name, entry.uid, entry.gid, dir_fd=parent, follow_symlinks=False)
-        elif content and stat.S_ISREG(there.st_mode):
+        elif content and stat.S_ISREG(existing.st_mode):
             with SpooledTemporaryFile(16 * _CHUNK) as copy:
                 shutil.copyfileobj(content, copy, _CHUNK)
                 copy.seek(0)
@@ -87,7 +87,7 @@ def _place(entry: tarfile.TarInfo, content: IO[bytes] | None, root: Path, mark: 
                 copy.seek(0)
                 _create(entry, copy, _marked(name, mark), parent)
                 found.differing.append(entry.name)
-        elif stat.S_ISLNK(there.st_mode) and os.readlink(name, dir_fd=parent) == entry.linkname:
+        elif stat.S_ISLNK(existing.st_mode) and os.readlink(name, dir_fd=parent) == entry.linkname:
             found.present += 1
         else:
             found.differing.append(entry.name)

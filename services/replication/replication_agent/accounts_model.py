@@ -104,7 +104,7 @@ def is_host_name(host: str) -> bool:
 def translated(grants: Collection[Grant], known: Collection[str], *, split_super: bool) -> frozenset[Grant]:
     """Return single privileges by the member's names, without those that it does not know."""
 
-    def meant(grant: Grant) -> Collection[str]:
+    def privileges_of(grant: Grant) -> Collection[str]:
         if grant.privilege == ALL:
             if grant.target == GLOBAL:
                 return set(known) - {GRANT_OPTION}
@@ -114,7 +114,7 @@ def translated(grants: Collection[Grant], known: Collection[str], *, split_super
         return _EQUIVALENTS.get(grant.privilege, (grant.privilege,))
 
     return frozenset(
-        replace(grant, privilege=name) for grant in grants for name in meant(grant) if name in known
+        replace(grant, privilege=name) for grant in grants for name in privileges_of(grant) if name in known
     )
 
 

@@ -51,7 +51,7 @@ class Holder:
         self._mirror_failure, self._unfit = list[str](), list[str]()
         self._relay: Relay | None = None
         self._attempted: object = None
-        self._knows_engines = False
+        self._has_checked_engines = False
 
     def step(self, member: Server, state: State) -> Report:
         """Run one pass, about every second."""
@@ -190,9 +190,9 @@ class Holder:
         self._retry.restart()
         self._update(position=str(state.position), contact=state.stored.get("contact"))
         self._stop_if_refused(member, state, replica)
-        if not self._knows_engines:
+        if not self._has_checked_engines:
             _require_innodb(member, state)
-            self._knows_engines = True
+            self._has_checked_engines = True
         self._relay = start_replica(self._config, member, state)
         self._update(source=self._relay.source_name)
         # An error that stopped the threads comes again at once, and must not look as if it had gone.
