@@ -51,12 +51,12 @@ def record(command: Sequence[str], directory: Path) -> Run:
     ) as process:
         assert process.stdout is not None
         for line in process.stdout:
-            came = time.monotonic() - begun
+            arrived_after = time.monotonic() - begun
             event = _event(line)
             if event is None:
                 others.append(line.rstrip())
             else:
-                events.append((came, event))
+                events.append((arrived_after, event))
         status = process.wait()
     return Run(status, time.monotonic() - begun, events, others)
 
@@ -73,13 +73,13 @@ def spans(events: Iterable[Stamped]) -> list[Span]:
     """Return the spans of the custom resources that a run changed, in the order of their end."""
     started: dict[str, float] = {}
     done: list[Span] = []
-    for came, event in events:
+    for arrived_after, event in events:
         if "resourcePreEvent" in event:
-            started.setdefault(event["resourcePreEvent"]["metadata"]["urn"], came)
+            started.setdefault(event["resourcePreEvent"]["metadata"]["urn"], arrived_after)
         elif "resOutputsEvent" in event:
             facts = event["resOutputsEvent"]["metadata"]
             urn = facts["urn"]
-            begun = started.pop(urn, came)
+            begun = started.pop(urn, arrived_after)
             if facts["op"] != "same" and is_custom(facts):
                 name = urn.rsplit("::", 1)[-1]
                 done.append(
@@ -89,7 +89,7 @@ def spans(events: Iterable[Stamped]) -> list[Span]:
                         name=name,
                         operation=facts["op"],
                         started=begun,
-                        ended=came,
+                        ended=arrived_after,
                     )
                 )
     return done

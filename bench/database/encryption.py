@@ -82,14 +82,14 @@ def _cluster(*, encrypted: bool) -> Iterator[Access]:
 
 def _with_tls(members: Members, place: Path) -> Path:
     """Gives the members certificates and enables TLS. Returns the directory with the client's files."""
-    laid, clients = place / "tls", place / "clients"
-    laid.mkdir()
+    member_files, clients = place / "tls", place / "clients"
+    member_files.mkdir()
     clients.mkdir()
-    authority = Authority(laid)
+    authority = Authority(member_files)
     authority.lay("clients.pem")
     authority.lay("members.pem")
     authority.put("members-authority.pem", authority.certificate)
-    members.mounts = [f"{laid}:/etc/galera-swarm/tls:ro"]
+    members.mounts = [f"{member_files}:/etc/galera-swarm/tls:ro"]
     members.settings = ["GALERA_TLS_CLIENTS=optional", "GALERA_TLS_MEMBERS=required"]
     authority.directory = clients
     authority.put("client-cert.pem", unshown := _unused_client_certificate())
