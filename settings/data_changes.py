@@ -40,14 +40,14 @@ def losses(settings: Settings) -> Iterator[Loss]:
                 yield Loss(f"{section}.enabled false {_SWITCHED_OFF[section]}")
         elif section in _RULES:
             # Switching a service off first is the way to give its data up on purpose.
-            is_meant = section not in running or (
+            is_intended = section not in running or (
                 section == "wordpress" and settings.wordpress.uploads.start_empty
             )
             for loss in _RULES[section](before, after[section]):
                 if section == "aerospike" and _reverts_unused_files(settings, state):
                     yield Loss(f"{loss.text}, but only if an unfinished run has restarted a node")
                 else:
-                    yield replace(loss, remedy="") if is_meant else loss
+                    yield replace(loss, remedy="") if is_intended else loss
     for user in state.all(":DatabaseUser").values():
         # This is how the refresh of release 0.5.0 recorded a password that was changed by SQL.
         if user.get("password") == "" and not user.get("to_reset"):

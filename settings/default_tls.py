@@ -88,8 +88,8 @@ def settled(config: StackConfig, runs: MemberTls | None) -> tuple[StackConfig, s
     """
     tls, new = config.database.tls, NEW if _supports_default(config) else MemberTls()
     current = runs or new
-    wants = current.clients == "none" and (tls.members != "none" or tls.certificate or tls.key)
-    clients = tls.clients if _is_set(tls, "clients") else "optional" if wants else current.clients
+    needs_tls = current.clients == "none" and (tls.members != "none" or tls.certificate or tls.key)
+    clients = tls.clients if _is_set(tls, "clients") else "optional" if needs_tls else current.clients
     members = tls.members if _is_set(tls, "members") else current.members
     if runs is None and clients == "none" and not _is_set(tls, "members"):
         members = "none"  # member TLS needs client TLS

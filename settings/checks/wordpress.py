@@ -57,8 +57,10 @@ def public(context: Context) -> Iterator[Problem]:
     config = context.config
     if not config.wordpress.public_ports:
         return
-    whom = "the listed sources" if config.host.has_sources(config.wordpress.port) else "the whole internet"
-    text = f"opens the site to {whom} without TLS, which exposes its users' passwords"
+    audience = (
+        "the listed sources" if config.host.has_sources(config.wordpress.port) else "the whole internet"
+    )
+    text = f"opens the site to {audience} without TLS, which exposes its users' passwords"
     if config.servers.private_only:
         text = "has no effect: the servers have no public interface (servers.privateOnly)"
     yield Problem(key="wordpress.public", value=show(True), text=text, severity="warning")
