@@ -61,7 +61,7 @@ def declare_services(infra: Infrastructure, deployed: pulumi.StackReference) -> 
     before_backup = [*_declared(replication), *(balancer.restarted if balancer else ())]
     uploads = site.local_uploads if site else None
     backup = declare_backup(infra, galera, deployed, after=before_backup, uploads=uploads)
-    exporters = declare_monitoring(infra, trial, galera, balancer, consul).asks_members if trial else None
+    exporters = declare_monitoring(infra, trial, galera, balancer, consul).database_client if trial else None
 
     # The members can require TLS only after all of the stack's own clients use it.
     tls_demands = demand_tls(infra, _declared(galera, sql, site, exporters, backup, replication, checks))

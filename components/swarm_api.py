@@ -54,9 +54,9 @@ def _ignores_user_settings(deployed: pulumi.StackReference) -> pulumi.Output[boo
     """Return whether the provider ignores user settings: in a new stack, in one that already did, and
     whenever the environment would redirect an older stack's provider to another daemon.
     """
-    misled = any(os.environ.get(name) for name in _MISLEADING)
+    is_redirected = any(os.environ.get(name) for name in _MISLEADING)
     return pulumi.Output.all(deployed.get_output("servers"), deployed.get_output(RECORD)).apply(
-        lambda known: misled or known[0] is None or known[1] == IGNORED
+        lambda known: is_redirected or known[0] is None or known[1] == IGNORED
     )
 
 

@@ -128,7 +128,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
             pulumi.ResourceOptions(parent=self, depends_on=[self._copies]),
         )
         hosts, tls = [place.host for place in self._places], args.cluster.tls
-        certificates = self._with_etcd_certificate(tls).laid_on(hosts, self) if tls else []
+        certificates = self._with_etcd_certificate(tls).write_to(hosts, self) if tls else []
         self._seat_all([*self._steady_engines([root, validated]), *certificates])
         last = self.synced[-1]
         self.size, self.state, self.version = cluster_size(self.synced), last.state, last.version

@@ -99,7 +99,7 @@ class Galera(pulumi.ComponentResource):
         for index in range(len(args.hosts)):
             ahead = turns.ahead(index, self.synced)
             engine = self._engine(index, [root, validated, ahead])
-            tls_files = tls.laid_on([args.hosts[index]], self) if tls else []
+            tls_files = tls.write_to([args.hosts[index]], self) if tls else []
             service = self._service(index, [ahead, turns.just_before(index, service_ids), engine, *tls_files])
             service_ids[index] = service.service_id
             self.services[self._member(index)] = service

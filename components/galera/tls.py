@@ -45,7 +45,7 @@ class MemberTls:
         return {"GALERA_TLS_CLIENTS": "optional", **(between if self.members != "none" else {})}
 
     @property
-    def spoken(self) -> dict[str, str]:
+    def restart_settings(self) -> dict[str, str]:
         """Return the values of `database.tls` whose change restarts the members."""
         return {"clients": "optional", "members": self.members}
 
@@ -59,7 +59,7 @@ class MemberTls:
         """Return the volumes to mount in the members' containers."""
         return [Volume(name=self.volume, target=_INSIDE)]
 
-    def laid_on(self, hosts: Sequence[ServiceHost], parent: pulumi.Resource) -> list[pulumi.Resource]:
+    def write_to(self, hosts: Sequence[ServiceHost], parent: pulumi.Resource) -> list[pulumi.Resource]:
         """Write the files to these servers. A member's service must depend on the result.
 
         The files wait for the network, which cannot be created twice. Otherwise, members that run there

@@ -39,7 +39,7 @@ def tried(
             past=cluster.upgrade_past,
             absent=cluster.absent,
             backed_up=cluster.backed_up,
-            tls=cluster.tls.spoken if cluster.tls else WITHOUT_TLS,
+            tls=cluster.tls.restart_settings if cluster.tls else WITHOUT_TLS,
         ),
         pulumi.ResourceOptions(parent=parent),
     )

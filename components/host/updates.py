@@ -21,16 +21,16 @@ def patch_script(hostname: str, *steps: Step) -> str:
 
     It runs to its end if the caller is killed, and the next one waits for it.
     """
-    restraint = automatic_updates()
+    update_script = automatic_updates()
     values = {
-        **restraint.values,
+        **update_script.values,
         "start_policy": "",
         "boot_dir": "/boot",
         "reboot_flag": "/run/reboot-required",
     }
     parts = [
         family_check(),
-        Part(values=values, functions=restraint.functions),
+        Part(values=values, functions=update_script.functions),
         *(Part(functions=shell("patch"), call=step) for step in steps),
     ]
     return render(host=hostname, parts=parts, closing="tell_updates")

@@ -92,7 +92,7 @@ class Monitoring(pulumi.ComponentResource):
 
     password: pulumi.Output[str]
     """The password of the web interfaces, a secret."""
-    asks_members: pulumi.Resource
+    database_client: pulumi.Resource
     """mysqld_exporter, the only part that is a client of the database."""
 
     def __init__(self, name: str, args: MonitoringArgs, opts: pulumi.ResourceOptions | None = None) -> None:
@@ -108,7 +108,7 @@ class Monitoring(pulumi.ComponentResource):
             self._node_exporter(f"{SERVER}-{host.number}", host)
         page = pulumi.Output.all(self.password, self._salt).apply(lambda both: config.page_access(*both))
         self._access = self._secret_file("page-access", config.PAGE_ACCESS, page)
-        self.asks_members = self._mysqld_exporter()
+        self.database_client = self._mysqld_exporter()
         self._alertmanager()
         self._prometheus()
         if args.grafana_image is not None:

@@ -144,7 +144,9 @@ class WordPressSite(pulumi.ComponentResource):
         name, deployed = f"{self._name}-uploads", self._args.volumes
         if options or name in deployed:
             name += f"-{hashlib.sha256(json.dumps(options, sort_keys=True).encode()).hexdigest()[:8]}"
-        name = next((former for former, its in deployed.items() if its == options), name)
+        name = next(
+            (former for former, former_options in deployed.items() if former_options == options), name
+        )
         return Volume(name=name, target=_UPLOADS, options=options)
 
     def _service(
