@@ -43,7 +43,7 @@ class Patience:
 
     def until(
         self,
-        look: Callable[[], Found | NotYet],
+        poll: Callable[[], Found | NotYet],
         *,
         who: str,
         gives_up: Callable[[str], Found],
@@ -53,17 +53,17 @@ class Patience:
         by_reason: bool = False,
         told: Callable[[str], str] | None = None,  # The former name of `describe`.
     ) -> Found:
-        """Poll `look` until it returns something other than NotYet, and print progress meanwhile.
+        """Poll `poll` until it returns something other than NotYet, and print progress meanwhile.
 
         who, describe: the prefix of a progress line, and a function that turns a reason into the rest.
         gives_up: called with the last reason on timeout. It raises, or returns the result.
         passing: transient errors, treated as NotYet. let_go: called after each, to drop a broken session.
-        by_reason: count each new reason as progress; otherwise `look` reports progress through `saw`.
+        by_reason: count each new reason as progress; otherwise `poll` reports progress through `track`.
         """
         reason, reasons = "", set[str]()
         for _ in self.pauses():
             try:
-                found = look()
+                found = poll()
             except passing as exc:
                 found = NotYet(str(exc))
                 let_go()
@@ -72,7 +72,7 @@ class Patience:
             reason = found.reason
             if by_reason:
                 reasons.add(reason)
-                self.saw("reasons", len(reasons))
+                self.track("reasons", len(reasons))
             if self.is_time_to_report():
                 try:
                     message = (told or describe)(reason)
@@ -102,13 +102,15 @@ class Patience:
             time.sleep(pause)
             pause = min(LONGEST_PAUSE_SECONDS, pause * 1.15)
 
-    def saw(self, what: str, value: object) -> bool:
+    def track(self, what: str, value: object) -> bool:
         """Record a value. A change since the last call counts as progress."""
         moved = what in self._seen and self._seen[what] != value
         self._seen[what] = value
         if moved:
             self._progress_at = time.monotonic()
         return moved
+
+    saw = track  # The former name.
 
     def is_time_to_report(self) -> bool:
         """Return True once every REPORT_SECONDS."""

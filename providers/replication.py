@@ -127,7 +127,7 @@ def _await_start(props: Mapping[str, Any], *, is_new: bool) -> None:
 
     def poll() -> AgentReport | NotYet:
         report = holders_report([reach_agent(target, service, seconds=8) for target, service in agents])
-        patience.saw("progress", (report.state, report.copied))
+        patience.track("progress", (report.state, report.copied))
         for warning in [warning for warning in report.warnings if warning not in warned]:
             patience.report("replication", f"warning: {warning}")
         warned.update(report.warnings)

@@ -21,7 +21,7 @@ from providers.stateless import RepeatedProvider, StatelessProvider, without_pro
 #: Seconds for the member's server to answer.
 SERVER_SECONDS = 20.0
 #: Seconds to wait for members that are down to recover.
-BLIP_SECONDS = 30.0
+RECOVERY_SECONDS = 30.0
 #: An environment variable that allows a restart even if it costs the quorum or data.
 RESTART_VARIABLE, RESTART_ANYWAY = "GALERA_SWARM_RESTART", "anyway"
 
@@ -99,7 +99,7 @@ class RestartCheckProvider(StatelessProvider):
             raise self.ERROR(problem)
 
     def _away(self, props: Mapping[str, Any]) -> str:
-        """Return the voters that stay down for BLIP_SECONDS, if the restart would cost the quorum; else
+        """Return the voters that stay down for RECOVERY_SECONDS, if the restart would cost the quorum; else
         empty.
         """
         member = str(props["member"])
@@ -109,7 +109,7 @@ class RestartCheckProvider(StatelessProvider):
             away = seen.away(member) if seen else []
             return NotYet(", ".join(away)) if away else ""
 
-        return Patience(BLIP_SECONDS).until(
+        return Patience(RECOVERY_SECONDS).until(
             poll, who=member, gives_up=str, told=lambda away: f"waiting for {away} before it restarts"
         )
 
@@ -126,14 +126,16 @@ class CopiesCheckProvider(RepeatedProvider):
         """Return why the service may hold the last copy of some data; empty if it does not."""
 
     def apply(self, props: dict[str, Any]) -> None:
-        """Raises ERROR if the danger lasts for BLIP_SECONDS without progress."""
+        """Raises ERROR if the danger lasts for RECOVERY_SECONDS without progress."""
         if not props.get("restarts") or is_forced():
             return
 
         def poll() -> str | NotYet:
             return NotYet(reason) if (reason := self.danger(props)) else ""
 
-        if danger := Patience(BLIP_SECONDS).until(poll, who=props["service"], gives_up=str, by_reason=True):
+        if danger := Patience(RECOVERY_SECONDS).until(
+            poll, who=props["service"], gives_up=str, by_reason=True
+        ):
             message = (
                 f"{props['service']} is not restarted for this change: {danger}, so it may hold the last copy"
                 " of its data; bring the others back (see `docker service ps` on a manager) and run this"

@@ -6,7 +6,7 @@ from functools import partial
 
 from client.outputs import Outputs
 from providers.aerospike.info_protocol import InfoError, namespaces
-from providers.aerospike.nodes import look, over
+from providers.aerospike.nodes import over, query_view
 from providers.ssh import Session, UnreachableError
 from status.view import View
 from tools.terminal.layout import Table
@@ -43,7 +43,7 @@ def ask_aerospike(session: Session, hostname: str, node: tuple[str, int]) -> Aer
     """Query one node through its server. Raises SshError when the session breaks."""
     name, port = node
     try:
-        view = look(session, port, name)
+        view = query_view(session, port, name)
         spaces = namespaces(partial(over, session, port, name))
     except (InfoError, UnreachableError):
         return AerospikeNow(server=hostname, node=name, state="does not answer")

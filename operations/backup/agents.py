@@ -87,7 +87,7 @@ class Agent:
             except SshError:
                 self.close()
                 continue
-            patience.saw("answers", number)
+            patience.track("answers", number)
             state, _, text = done.stdout.partition("\n")
             complete = text if state != "running" else text[: text.rfind("\n") + 1]
             offset += len(complete.encode())

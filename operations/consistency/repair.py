@@ -115,9 +115,9 @@ def _await_return(member: Member, former_start: str | None) -> Answer:
             print(f"{member.name}: {state}", flush=True)
             shown = state
         if answer.facts.get("phase") == "joining" and has_restarted:
-            patience.saw("joining", patience.elapsed)
+            patience.track("joining", patience.elapsed)
         if worked := answer.worked:
-            patience.saw("worked", worked)
+            patience.track("worked", worked)
     message = f"{member.name} is still {shown}; `galera-swarm status` shows what it is waiting for"
     raise OperationError(message)
 

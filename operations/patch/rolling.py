@@ -161,7 +161,7 @@ def await_ready(readiness: Callable[[], Readiness], seconds: float) -> Readiness
         found = readiness()
         worked.update(found.worked)
         if len(worked) < 20:  # so many starts are a crash loop
-            patience.saw("worked", dict(worked))
+            patience.track("worked", dict(worked))
         return NotYet("; ".join(found.obstacles)) if found.obstacles else found
 
     def give_up(reason: str) -> Readiness:

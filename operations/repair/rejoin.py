@@ -21,7 +21,7 @@ from components.host.engine import reset_script
 from operations.last_copy import volatile_data
 from operations.repair.nodes import resources_of
 from providers.patience import NotYet, Patience
-from providers.restart_check import BLIP_SECONDS
+from providers.restart_check import RECOVERY_SECONDS
 from providers.ssh import SshError, connect
 from services.agent_common.masking import printable
 from settings.last_copy import judge_restart
@@ -79,7 +79,7 @@ class Rejoin:
             raise ToolError(message, f"galera-swarm status --stack {self.stack.name}, and {RUNBOOK}")
 
         # A backup desyncs its member for a moment.
-        return Patience(BLIP_SECONDS).until(self._look, who=name, gives_up=refuse, passing=(SshError,))
+        return Patience(RECOVERY_SECONDS).until(self._look, who=name, gives_up=refuse, passing=(SshError,))
 
     def _look(self) -> Survey | NotYet:
         servers = hosts(self.outputs)

@@ -146,8 +146,8 @@ class _Wait:
             timeout_seconds=DOCKER_SECONDS,
         )
         rows = [line.split() for line in output.splitlines() if line.strip()]
-        there = {row[0] for row in rows if not row[1].endswith("/0")} | {self._node}
-        return [str(node["node"]) for node in self._props["nodes"] if node["node"] in there]
+        existing = {row[0] for row in rows if not row[1].endswith("/0")} | {self._node}
+        return [str(node["node"]) for node in self._props["nodes"] if node["node"] in existing]
 
     def _a_manager(self) -> Session:
         if self._manager is None:

@@ -105,7 +105,7 @@ class Nodes:
             return None
         self.unreachable.discard(name)
         try:
-            view = look(self.session(name), self._ports[name], name)
+            view = query_view(self.session(name), self._ports[name], name)
         except (SshError, InfoError) as exc:
             self.silent[name] = str(exc)
             if not self._still_open(name):
@@ -141,7 +141,7 @@ def over(server: Session, port: int, name: str, *commands: str) -> dict[str, str
         channel.close()
 
 
-def look(server: Session, port: int, name: str) -> NodeView:
+def query_view(server: Session, port: int, name: str) -> NodeView:
     """Query a node's view. Raises SshError or InfoError."""
     answers = over(server, port, name, "node", "build", "edition", "statistics", NETWORK)
     return _read({command: checked(command, value) for command, value in answers.items()})

@@ -105,7 +105,7 @@ class _Wait:
         self._others = others_of(props)
         self._patience = Patience.of(props)
         self._detail = ""
-        self._next_stir = WRITE_ENTRY_SECONDS
+        self._next_write = WRITE_ENTRY_SECONDS
         self._expiry = ExpiryChecks(self._patience, self._name, "member")
 
     def until_healthy(self) -> dict[str, Any]:
@@ -137,7 +137,7 @@ class _Wait:
                 return NotYet("it does not answer")
             # Only a learner's growth is progress: a voter's data grows whenever clients write.
             grown = status.db_bytes if status.is_learner else 0
-            self._patience.saw("status", (status.is_learner, status.leader, grown))
+            self._patience.track("status", (status.is_learner, status.leader, grown))
             if status.is_learner:
                 return self._promote(status.member_id)
             return _outputs(status) if self._is_healthy(server) else NotYet("not every member is healthy")
@@ -182,9 +182,9 @@ class _Wait:
         5000 entries ahead until then, it rejects its own first request and serves no client (seen with
         3.6.6). The entry is a lease, which expires without leaving anything behind.
         """
-        if self._patience.elapsed < self._next_stir:
+        if self._patience.elapsed < self._next_write:
             return
-        self._next_stir = self._patience.elapsed + WRITE_ENTRY_SECONDS
+        self._next_write = self._patience.elapsed + WRITE_ENTRY_SECONDS
         with any_working_member(self._others) as link:
             if link is None:
                 return

@@ -148,13 +148,13 @@ def _uninstall(server_id: str, props: Mapping[str, Any]) -> None:
     name = props["name"]
     try:
         with connect(Target.from_inputs(props["ssh"]), deadline_seconds=_DELETE_CONNECT_SECONDS) as server:
-            report = _run_uninstall(server, server_id, _doomed_repository(name))
+            report = _run_uninstall(server, server_id, _repository_to_delete(name))
     except HostKeyChangedError:
         report = "has another host key now and was left alone"
         _record_left_behind(f"{name} {report}")
     except (UnreachableError, AccessDeniedError) as exc:
         report = f"was not cleaned up ({exc}); if it still exists, run `sudo {UNINSTALL}` there"
-        if path := _doomed_repository(name):
+        if path := _repository_to_delete(name):
             message = (
                 f"{name} does not answer, so the backup repository in {path} stays, and the state keeps its"
                 " password; bring the server back, or run `galera-swarm down` without --delete-data"
@@ -173,7 +173,7 @@ def _record_left_behind(text: str) -> None:
             file.write(" ".join(text.split()) + "\n")
 
 
-def _doomed_repository(name: str) -> str:
+def _repository_to_delete(name: str) -> str:
     server, _, path = os.environ.get(DELETE_REPOSITORY, "").partition(":")
     return path if server == name else ""
 

@@ -16,7 +16,7 @@ from providers.arguments import inputs_of, props_of
 from providers.galera.birth_offer import BirthOffer
 from providers.galera.errors import GaleraError
 from providers.galera.evidence import evidence, last_words
-from providers.galera.volume_state import NULL_UUID, VolumeState, look
+from providers.galera.volume_state import NULL_UUID, VolumeState, read_volume_state
 from providers.patience import DATA_SECONDS, NotYet, Patience, size_text
 from providers.ssh import (
     CommandTimedOutError,
@@ -137,7 +137,7 @@ def _inspect_volumes(members: Sequence[Mapping[str, Any]]) -> dict[str, VolumeSt
 
     def inspect(member: Mapping[str, Any]) -> tuple[str, VolumeState]:
         with connect(Target.from_inputs(member["ssh"]), deadline_seconds=PATIENCE_SECONDS) as server:
-            return str(member["member"]), look(server, member)
+            return str(member["member"]), read_volume_state(server, member)
 
     with ThreadPoolExecutor(max_workers=len(members)) as pool:
         return dict(pool.map(inspect, members))
@@ -211,7 +211,7 @@ class _Bootstrap:
 
     def _place_permit(self, server: Session) -> str:
         """Place the permit unless it is there or used. Returns the mountpoint, "" without a volume yet."""
-        state, offer = look(server, self._first), self._offer
+        state, offer = read_volume_state(server, self._first), self._offer
         is_used = offer.permit in (state.made_by, state.born)
         is_there = (state.permit, state.offer) == (offer.permit, offer.digest)
         if state.mountpoint and not is_used and not is_there:
@@ -219,7 +219,7 @@ class _Bootstrap:
         return state.mountpoint
 
     def _sent(self, name: str, size: int) -> None:
-        self._patience.saw("sent", (name, size))
+        self._patience.track("sent", (name, size))
         if self._patience.is_time_to_report():
             message = f"{size_text(size // 1024)} of the init script {name} uploaded"
             self._patience.report(self._member, message)
@@ -256,7 +256,7 @@ class _Bootstrap:
             return reason
         lines = last_words(self._server, self._service)
         try:
-            self._track_volume(look(self._server, self._first))
+            self._track_volume(read_volume_state(self._server, self._first))
         except SshError as exc:
             return str(exc)
         return lines[0] if lines else "has not logged anything yet"
@@ -264,7 +264,7 @@ class _Bootstrap:
     def _track_volume(self, state: VolumeState) -> None:
         """Only a new maximum size is progress: data that shrinks and grows again is a failed attempt."""
         self._most = max(self._most, state.kilobytes // _STEP_KILOBYTES)
-        self._patience.saw("volume", replace(state, kilobytes=self._most))
+        self._patience.track("volume", replace(state, kilobytes=self._most))
 
     def _fail(self, reason: str) -> NoReturn:
         message = (

@@ -7,7 +7,7 @@ from typing import Any
 
 from providers.containers import find_container
 from providers.galera.upgrade_path import MemberRun, Release
-from providers.galera.volume_state import LOOK_SECONDS, locating
+from providers.galera.volume_state import QUERY_SECONDS, locating
 from providers.ssh import Session, SshError, Target, connect
 
 #: How long to wait for a server before its member counts as unreachable.
@@ -56,7 +56,7 @@ def member_run(server: Session, member: Mapping[str, Any]) -> MemberRun:
             facts=shlex.quote(_FACTS),
             versioned=shlex.quote(_VERSIONED),
         ),
-        timeout_seconds=LOOK_SECONDS,
+        timeout_seconds=QUERY_SECONDS,
     )
     return _parse_run(str(member["member"]), done.stdout)
 

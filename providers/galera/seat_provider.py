@@ -176,7 +176,7 @@ def _await_rest(props: Mapping[str, Any], patience: Patience, *, leaving: int) -
         if view is None:
             return NotYet("none of them answers")
         seen = f"{view.state}, {view.component}, {view.size} members"
-        patience.saw("rest", seen)
+        patience.track("rest", seen)
         with any_manager(props["managers"], patience_seconds=MANAGER_SECONDS) as (manager, _):
             expected = expected_size(manager, str(props["cluster_name"]), props.get("absent") or ())
         is_complete = view.size >= expected - leaving and (leaving or view.size <= expected)

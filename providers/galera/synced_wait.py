@@ -144,10 +144,10 @@ class SyncedWait:
             self._patience.report(self._member, "all members are up, and the swarm is updating the next one")
 
     def _is_ready(self, manager: Session, seen: SqlView) -> bool:
-        self._patience.saw("state", (seen.state, seen.component, seen.size))
+        self._patience.track("state", (seen.state, seen.component, seen.size))
         self._phase = f"{seen.state or 'starting'}, {seen.component or 'no component'}"
         if not seen.is_synced:
-            self._patience.saw("committed", seen.committed)
+            self._patience.track("committed", seen.committed)
             return False
         wanted = str(self._props.get("cluster_uuid") or "")
         if wanted and seen.uuid != wanted:
@@ -189,7 +189,7 @@ class SyncedWait:
         self._task, self._is_settled, self._noted = task, task.is_current, time.monotonic()
         if not task.is_current:
             self._phase = task.phase
-        self._patience.saw("task", (task.task, task.phase))
+        self._patience.track("task", (task.task, task.phase))
         self._tasks.add(task.task)
         if len(self._tasks) > MOST_RESTARTS:
             raise GaleraError(self._failure(f"started {len(self._tasks)} times, and exited each time"))
@@ -199,7 +199,7 @@ class SyncedWait:
         for text, member, start in recent_work(manager, str(self._props["cluster_name"])):
             if len({step[2] for step in self._work if step[1] == member}) <= MOST_RESTARTS:
                 self._work.add((text, member, start))
-        self._patience.saw("work", len(self._work))
+        self._patience.track("work", len(self._work))
 
     def _progress_text(self, reason: str) -> str:
         text = reason
@@ -208,10 +208,10 @@ class SyncedWait:
         if self._server is not None and self._task is not None and self._task.container:
             kilobytes = data_kilobytes(self._server, self._task.container)
             if reason.startswith(UPGRADES) or not reason.startswith("Synced"):
-                self._patience.saw("kilobytes", kilobytes)
+                self._patience.track("kilobytes", kilobytes)
             text += f", {size_text(kilobytes)} of data"
         if self._manager is not None and self._task is not None and self._task.roll:
-            self._patience.saw("rolled", self._rolled.listen(self._manager, self._service))
+            self._patience.track("rolled", self._rolled.listen(self._manager, self._service))
             return f"{text}; {self._rolled.words}" if self._rolled.words else text
         if self._server is not None:
             lines = last_words(self._server, self._service)

@@ -9,7 +9,7 @@ from providers.ssh import Session
 
 NULL_UUID = "00000000-0000-0000-0000-000000000000"
 #: The timeout for inspecting a volume.
-LOOK_SECONDS = 60.0
+QUERY_SECONDS = 60.0
 
 #: Sets $m to the member's data directory on its server. Exits with 0 if there is none yet.
 _LOCATE = r"""
@@ -94,12 +94,12 @@ def locating(member: Mapping[str, Any]) -> str:
     return _LOCATE.format(volume=shlex.quote(str(member["volume"])), service=shlex.quote(service))
 
 
-def look(server: Session, member: Mapping[str, Any]) -> VolumeState:
+def read_volume_state(server: Session, member: Mapping[str, Any]) -> VolumeState:
     """Return the state of a member's volume. Raises CommandFailedError if Docker does not answer."""
     output = server.must(
         locating(member) + _INSPECT,
         doing=f"inspecting the volume of {member['member']}",
-        timeout_seconds=LOOK_SECONDS,
+        timeout_seconds=QUERY_SECONDS,
     )
     return _state(dict(line.split("=", 1) for line in output.splitlines() if "=" in line))
 

@@ -26,4 +26,4 @@ def track_shutdown(server: Session, containers: list[str], patience: Patience) -
             f"for c in {shlex.join(containers)}; do {read}; done",
             timeout_seconds=READ_SECONDS + 5 * len(containers),
         )
-        patience.saw("worked", done.stdout)
+        patience.track("worked", done.stdout)

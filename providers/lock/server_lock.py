@@ -57,13 +57,13 @@ class Session:
     """The lock on one server.
 
     answer, text: the last line of lock.sh; without one, `text` is SSH's error.
-    intruder: who else has held the lock here since this command did.
+    other_holder: who else has held the lock here since this command did.
     """
 
     def __init__(self, server: Server, stack: str, other_keys: Sequence[str], root: Path) -> None:
         self.name, self._server, self._stack, self._other_keys = server["hostname"], server, stack, other_keys
         self._root = root
-        self.answer, self.text, self.intruder = "", "", ""
+        self.answer, self.text, self.other_holder = "", "", ""
         self._process: subprocess.Popen[bytes] | None = None
         self._is_closed = self._was_held = False
 
@@ -82,7 +82,7 @@ class Session:
         command = ["bash", "-c", script, "galera-swarm-lock", lock, COPY_DIRECTORY, str(EXPIRY_SECONDS)]
         for keys in (None, self._other_keys):
             self.release()
-            self.intruder = ""
+            self.other_holder = ""
             if self._is_closed:
                 return
             # In a session of its own: after Ctrl-C, Pulumi finishes its steps under the lock.
@@ -104,7 +104,7 @@ class Session:
             self.send(holder)
             self._listen()
         if self.answer == "previous":
-            self.intruder = self.text if self._was_held and self.text != holder else ""
+            self.other_holder = self.text if self._was_held and self.text != holder else ""
             self._was_held = True
             self._listen()
 
@@ -250,7 +250,7 @@ class ServerLock:
             free = [session for session in self.sessions if not session.is_held and not session.is_denied]
             missing, had_none = [session for session in free if session.name != self._spared], not self.held
             holder = self._take(missing) or next(
-                (session.intruder for session in missing if session.intruder), ""
+                (session.other_holder for session in missing if session.other_holder), ""
             )
         if holder and had_none:
             self._stop(f"the lock had expired, and was taken by {_described(_parsed(holder))}")

@@ -47,13 +47,13 @@ class Moves:
 
 @dataclass(frozen=True, kw_only=True)
 class Cost:
-    """The cost of one server. deed: what the run does to it: ORDERED, RESIZED and so on.
+    """The cost of one server. action: what the run does to it: ORDERED, RESIZED and so on.
 
     `now`, `after` and `change` are each a price, or the reason why it is unknown.
     """
 
     fqdn: str
-    deed: str
+    action: str
     now: Price | str = NOTHING
     after: Price | str = NOTHING
     change: Price | str = NOTHING
@@ -80,7 +80,7 @@ def costs(api: Api, guests: Sequence[GuestInputs], moves: Moves, *, patiently: b
         if hostname not in declared:
             now = billed(guest) or UNSEEN
             name = f"{hostname}.{guest.get('domain')}"
-            found.append(Cost(fqdn=name, deed=CANCELLED, now=now, change=_minus(NOTHING, now)))
+            found.append(Cost(fqdn=name, action=CANCELLED, now=now, change=_minus(NOTHING, now)))
     return found
 
 
@@ -107,18 +107,18 @@ def _cost(
 ) -> Cost:
     if guest is None:
         new = price(wanted)
-        return Cost(fqdn=wanted.fqdn, deed=ORDERED, after=new, change=new)
+        return Cost(fqdn=wanted.fqdn, action=ORDERED, after=new, change=new)
     # A guest that is being provisioned may have no billing item yet; it will cost what was ordered.
     now = billed(guest) or (UNSEEN if guest.get("provisionDate") else price(wanted))
     if wanted.hostname in moves.replaced:
         new = price(wanted)
-        return Cost(fqdn=wanted.fqdn, deed=ANEW, now=now, after=new, change=_minus(new, now))
+        return Cost(fqdn=wanted.fqdn, action=ANEW, now=now, after=new, change=_minus(new, now))
     sizes = (*SIZES, "disks") if wanted.hostname in moves.resized else ()
     if needed(guest, wanted, ("nic_speed", *sizes)):
         new, old = (price(shape) for shape in _shapes(guest, wanted))
         change = _minus(new, old)
-        return Cost(fqdn=wanted.fqdn, deed=RESIZED, now=now, after=_plus(now, change), change=change)
-    return Cost(fqdn=wanted.fqdn, deed=KEPT, now=now, after=now)
+        return Cost(fqdn=wanted.fqdn, action=RESIZED, now=now, after=_plus(now, change), change=change)
+    return Cost(fqdn=wanted.fqdn, action=KEPT, now=now, after=now)
 
 
 def _shapes(guest: Mapping[str, Any], wanted: GuestInputs) -> tuple[GuestInputs, GuestInputs]:

@@ -38,7 +38,7 @@ def offer(
 def lines(api: Api, guests: Sequence[GuestInputs], moves: Moves, maximum: int | None = None) -> list[str]:
     """Return the same lines as `offer`, but raise CloudError if the account's guests cannot be listed."""
     found = costs(api, guests, moves)
-    summary = [*(_line(cost) for cost in found if cost.deed), *_sum(found, maximum)]
+    summary = [*(_line(cost) for cost in found if cost.action), *_sum(found, maximum)]
     refused = None if maximum is None else refusal(found, maximum)
     if refused and not refused.is_certain:
         return [*summary, f"`up` would refuse this: {refused.reason}"]
@@ -47,21 +47,21 @@ def lines(api: Api, guests: Sequence[GuestInputs], moves: Moves, maximum: int | 
 
 def _line(cost: Cost) -> str:
     """Return the line for one server; `operations/deploy/changes.py` parses it."""
-    is_difference = cost.deed in (RESIZED, CANCELLED)
+    is_difference = cost.action in (RESIZED, CANCELLED)
     shown = cost.change if is_difference else cost.after
     price = "at an unknown price" if isinstance(shown, str) else _each(shown, "+" if is_difference else "")
-    return f"{cost.fqdn} would be {cost.deed}: {price}"
+    return f"{cost.fqdn} would be {cost.action}: {price}"
 
 
 def _sum(found: Sequence[Cost], maximum: int | None) -> Iterator[str]:
     """Yield the total before and after the change; nothing if no price is known at all."""
     now, after, change = (total(getattr(cost, part) for cost in found) for part in ("now", "after", "change"))
-    if all(isinstance(cost.now, str) and not cost.deed for cost in found):
+    if all(isinstance(cost.now, str) and not cost.action for cost in found):
         return
     currency = after.currency or now.currency or "USD"
     limit = "" if maximum is None else f", {KEY} {maximum}"
     rest = " without the unknown prices" if any(unknown(found)) else ""
-    if any(cost.deed for cost in found):
+    if any(cost.action for cost in found):
         sums = f"{now.monthly:.2f} → {after.monthly:.2f} {currency} per month ({change.monthly:+.2f})"
     else:
         sums = f"{now.monthly:.2f} {currency} per month, as before"

@@ -50,10 +50,10 @@ def acquire(api: Api, inputs: GuestInputs, still_wanted: Callable[[], None]) -> 
     if inputs.placement_group_id is not None:
         wait_for_room(api, inputs.placement_group_id, still_wanted)
     for datacenter in (inputs.datacenter, *inputs.fallback_datacenters):
-        there = dataclasses.replace(inputs, datacenter=datacenter)
+        in_datacenter = dataclasses.replace(inputs, datacenter=datacenter)
         try:
-            order, _ = verified_order(api, there)
-            return _place(api, there, order, still_wanted)
+            order, _ = verified_order(api, in_datacenter)
+            return _place(api, in_datacenter, order, still_wanted)
         except CapacityError as exc:
             full = exc
             sys.stderr.write(f"{inputs.subject}: {datacenter} has no capacity for it\n")

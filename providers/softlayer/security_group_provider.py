@@ -186,8 +186,8 @@ def _align(api: Api, group_id: int, wanted: Iterable[Mapping[str, Any]]) -> None
             api.call("adding its rules", SERVICE, "addRules", missing, id=group_id)
         except RefusedError:
             # The first call may have succeeded with its response lost, and the retry been refused.
-            there = sorted_rules(_rules(api, group_id))
-            if any(rule not in there for rule in missing):
+            existing = sorted_rules(_rules(api, group_id))
+            if any(rule not in existing for rule in missing):
                 raise
     surplus = [int(rule["id"]) for rule in _rules(api, group_id) if plain(rule) not in rules]
     if surplus:

@@ -149,7 +149,7 @@ class _Wait:
 
         Raises SwarmError if waiting cannot help.
         """
-        self._patience.saw("tasks", (view.update, [(task.task, task.state) for task in view.tasks]))
+        self._patience.track("tasks", (view.update, [(task.task, task.state) for task in view.tasks]))
         restarts = self._restarts.seen(view)
         if restarts > self._most:
             remedy = "fix the error in its log, in its command, environment or files"
@@ -176,7 +176,7 @@ class _Wait:
         needed = STEADY_SECONDS * (restarts + (not view.has_health_check))
         if all(now - since >= needed for since in self._since.values()):
             return ""
-        self._patience.saw("steady", now)
+        self._patience.track("steady", now)
         return f"{len(view.running)} replicas are running, and must stay up for {needed:.0f} s"
 
     def _session(self) -> Session:

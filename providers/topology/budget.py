@@ -13,13 +13,13 @@ from providers.softlayer.maximum import KEY, refusal
 from providers.topology.verdict import RESTARTING, Topology, replaced
 
 
-def moves(befores: Sequence[Mapping[str, Any] | None], new: Topology) -> Moves:
+def moves(earlier: Sequence[Mapping[str, Any] | None], new: Topology) -> Moves:
     """Return which servers the new topology replaces or resizes.
 
-    befores: the last completed and the last attempted topology, as props. A server that the attempt may
+    earlier: the last completed and the last attempted topology, as props. A server that the attempt may
     already have replaced does not count; one that it may have resized is later checked in the cloud.
     """
-    known = [before for before in befores if before and before.get("servers")]
+    known = [before for before in earlier if before and before.get("servers")]
     if not known:
         return Moves()
     fates = [Topology.from_props(before).moved(new) for before in known]
@@ -34,7 +34,7 @@ def moves(befores: Sequence[Mapping[str, Any] | None], new: Topology) -> Moves:
     )
 
 
-def too_dear(
+def budget_refusal(
     cloud: Any, budget: Mapping[str, Any], orders: Sequence[Mapping[str, Any]], change: Moves
 ) -> str | None:
     """Return why the run would exceed the maximum; None if it would not.
@@ -49,7 +49,7 @@ def too_dear(
         found = costs(api, guests, change, patiently=not is_preview)
         refused = refusal(found, maximum)
         if refused is None:
-            ordered = {cost.fqdn for cost in found if cost.deed in (ORDERED, ANEW)}
+            ordered = {cost.fqdn for cost in found if cost.action in (ORDERED, ANEW)}
             return _too_expensive_in_fallback(api, guests, ordered, change, maximum, patiently=not is_preview)
     except CloudError as exc:
         if is_preview or not _orders(guests, change):

@@ -15,7 +15,7 @@ from providers.softlayer.errors import CloudError
 from providers.softlayer.replacement import ensure_orderable
 from providers.softlayer.traces import second_state
 from providers.stateless import changed, holds_unknown, without_provider
-from providers.topology.budget import moves, too_dear
+from providers.topology.budget import budget_refusal, moves
 from providers.topology.fixed import fixed
 from providers.topology.verdict import Topology, judge, replaced
 
@@ -169,7 +169,7 @@ class TopologyGuardProvider(CloudProvider):
         if not _olds and self._cloud and orders and (refusal := second_state(self._cloud, orders)):
             failures.append(CheckFailure("", refusal))
         if not failures and budget and not holds_unknown(orders):
-            over_budget = too_dear(self._cloud, budget, orders, moves([reached, _olds], new))
+            over_budget = budget_refusal(self._cloud, budget, orders, moves([reached, _olds], new))
             failures += [CheckFailure("", over_budget)] if over_budget else []
         return CheckResult(inputs, failures)
 

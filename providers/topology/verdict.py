@@ -172,8 +172,8 @@ def judge(
     }
     base = replace(base, groups={**base.groups, **voting})
     losses = [_loss(group, base, new, touched) for group in base.groups]
-    unbearable = [loss for loss in losses if not loss.is_tolerable]
-    refusal = _refusal(unbearable, unfinished) if unbearable else None
+    intolerable = [loss for loss in losses if not loss.is_tolerable]
+    refusal = _refusal(intolerable, unfinished) if intolerable else None
     return Verdict(in_flux=frozenset(touched), refusal=refusal)
 
 
@@ -230,7 +230,7 @@ def _refusal(losses: Sequence[Loss], unfinished: frozenset[str]) -> str:
 
 def _describe_change(loss: Loss) -> str:
     parts = [
-        (fate, [name for name, its in loss.changed.items() if its == fate])
+        (fate, [name for name, server_fate in loss.changed.items() if server_fate == fate])
         for fate in (REPLACING, RESTARTING, RENAMING, FINISHING)
     ]
     parts.append(("removing", list(loss.removed)))

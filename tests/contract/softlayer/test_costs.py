@@ -53,12 +53,12 @@ def there(*numbers: int, **more: Collection[str]) -> Moves:
 def test_an_order_costs_what_was_estimated(cloud: RunningCloud, hourly: bool) -> None:
     wanted = declared(cloud, 1, 2, hourly=hourly)
     before = costs_for(cloud, wanted)
-    assert [cost.deed for cost in before] == ["ordered", "ordered"]
+    assert [cost.action for cost in before] == ["ordered", "ordered"]
     assert month(before, "now") == 0 < month(before, "after") == month(before, "change")
     for guest in wanted:
         guests().create(guest.to_props())
     after = costs_for(cloud, wanted)
-    assert [cost.deed for cost in after] == ["", ""]
+    assert [cost.action for cost in after] == ["", ""]
     assert month(after, "now") == month(before, "after")
 
 
@@ -70,10 +70,10 @@ def test_a_resize_costs_what_was_estimated(
     created = provider.create(props)
     wanted = [GuestInputs.from_props({**props, **change})]
     (before,) = costs_for(cloud, wanted, there(1, resized=["db-1"]))
-    assert before.deed == ("" if change == {"flavor": "B1_2X4X25"} else "resized")
+    assert before.action == ("" if change == {"flavor": "B1_2X4X25"} else "resized")
     provider.update(created.id, created.outs or {}, wanted[0].to_props())
     (after,) = costs_for(cloud, wanted, there(1))
-    assert after.deed == ""
+    assert after.action == ""
     assert (
         month([after], "now")
         == month([before], "after")
@@ -84,7 +84,7 @@ def test_a_resize_costs_what_was_estimated(
 def test_a_drifted_size_is_no_change(cloud: RunningCloud) -> None:
     guests().create(guest_props(cloud))
     (cost,) = costs_for(cloud, declared(cloud, 1, flavor="B1_4X8X25"), there(1))
-    assert cost.deed == ""
+    assert cost.action == ""
 
 
 def test_fewer_and_other_servers(cloud: RunningCloud) -> None:
@@ -94,7 +94,7 @@ def test_fewer_and_other_servers(cloud: RunningCloud) -> None:
     guests().create(guest_props(cloud, hostname="db-4", mark="galera-swarm:another"))
     guests().create(guest_props(cloud, hostname="web-1"))
     found = costs_for(cloud, declared(cloud, 1, 2, hourly=False), there(1, 2, 3, 4, replaced=["db-2"]))
-    assert [(cost.fqdn, cost.deed) for cost in found] == [
+    assert [(cost.fqdn, cost.action) for cost in found] == [
         ("db-1.example.com", ""),
         ("db-2.example.com", "ordered again"),
         ("db-3.example.com", "cancelled"),

@@ -117,7 +117,7 @@ def test_reverting_a_change_by_hand_asks_the_same_check_as_a_change(
 ) -> None:
     before = refreshed(stacks.deployed(keys), service)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(restart_check, "BLIP_SECONDS", 0)
+        patch.setattr(restart_check, "RECOVERY_SECONDS", 0)
         patch.setattr(provider, "unfit", lambda *_: "", raising=False)
         patch.setattr(provider, question, lambda _, props: "b" * bool(props.keys() & {"ssh", "members"}))
         with pytest.raises(Exception, match="is not restarted for this change: b"):

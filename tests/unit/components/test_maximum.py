@@ -30,7 +30,7 @@ class FakeJudge:
 @pytest.fixture
 def judge(monkeypatch: pytest.MonkeyPatch) -> FakeJudge:
     fake = FakeJudge()
-    monkeypatch.setattr(guard, "too_dear", fake)
+    monkeypatch.setattr(guard, "budget_refusal", fake)
     return fake
 
 

@@ -37,7 +37,7 @@ def reset(monkeypatch, ran: list[str], case: dict) -> None:
     answer = Answer(facts=SERVING | {"wsrep_cluster_size": case.get("size", "3")})
     steps = ("images", "kept-directory", "preparation")
     state = [recorded(name, step, case.get("shell", _shell)) for name in "ab" for step in steps]
-    monkeypatch.setattr(rejoin, "BLIP_SECONDS", 0)
+    monkeypatch.setattr(rejoin, "RECOVERY_SECONDS", 0)
     monkeypatch.setattr(rejoin, "_survey", lambda host: Mock(side_effect=[seen[host.name]])())
     monkeypatch.setattr(rejoin, "query", lambda *_: answer)
     monkeypatch.setattr(rejoin, "volatile_data", lambda *_: case.get("memory", []))

@@ -33,11 +33,11 @@ NODE = {"service": "a-1", "ssh": {}, "port": 3000.0, "size": 2.0, "restarts": Tr
 def test_a_node_needs_a_complete_and_stable_cluster(
     monkeypatch: pytest.MonkeyPatch, answer: Any, refusal: str
 ) -> None:
-    monkeypatch.setattr(restart_check, "BLIP_SECONDS", -1.0)
+    monkeypatch.setattr(restart_check, "RECOVERY_SECONDS", -1.0)
     monkeypatch.setattr(
         nodes.Nodes, "session", Mock(side_effect=answer if isinstance(answer, SshError) else None)
     )
-    monkeypatch.setattr(nodes, "look", Mock(side_effect=[answer]))
+    monkeypatch.setattr(nodes, "query_view", Mock(side_effect=[answer]))
     with pytest.raises(AerospikeError, match=refusal) if refusal else nullcontext():
         NodeCopiesProvider().create(NODE)
     NodeCopiesProvider().create(NODE | {"restarts": False})
@@ -49,11 +49,11 @@ def test_nodes_that_have_not_changed_yet_are_queried_on_the_former_port(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(nodes.Nodes, "session", Mock())
-    monkeypatch.setattr(nodes, "look", look := Mock(return_value=VIEW))
+    monkeypatch.setattr(nodes, "query_view", query_view := Mock(return_value=VIEW))
     monkeypatch.setattr(joined_node._Wait, "until_joined", lambda self: self._nodes.views()["b"])
     news = {"node": "b", "port": 3010.0, "nodes": [{"node": name, "ssh": {}} for name in "abc"]}
     JoinedNodeProvider().update("b", news | {"port": 3000.0}, news)
-    assert {call.args[1:] for call in look.call_args_list} == {(3010, "a"), (3010, "b"), (3000, "c")}
+    assert {call.args[1:] for call in query_view.call_args_list} == {(3010, "a"), (3010, "b"), (3000, "c")}
 
 
 @pytest.mark.parametrize(

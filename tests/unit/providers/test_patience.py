@@ -31,7 +31,7 @@ def test_it_polls_quickly_at_first(clock: FakeClock) -> None:
 
 def test_it_continues_while_there_is_progress(clock: FakeClock) -> None:
     patience = Patience(60.0)
-    clock.on_sleep = lambda: patience.saw("kilobytes", min(int(clock.now), 500)) and None
+    clock.on_sleep = lambda: patience.track("kilobytes", min(int(clock.now), 500)) and None
     for _ in patience.pauses():
         pass
     assert 560.0 < clock.now < 570.0
@@ -39,9 +39,9 @@ def test_it_continues_while_there_is_progress(clock: FakeClock) -> None:
 
 def test_the_first_value_is_no_progress(clock: FakeClock) -> None:
     patience = Patience(10.0)
-    assert not patience.saw("state", "Joiner")
-    assert not patience.saw("state", "Joiner")
-    assert patience.saw("state", "Synced")
+    assert not patience.track("state", "Joiner")
+    assert not patience.track("state", "Joiner")
+    assert patience.track("state", "Synced")
 
 
 def test_a_report_is_due_every_ten_seconds(clock: FakeClock, capsys: pytest.CaptureFixture[str]) -> None:

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from providers.restart_check import BLIP_SECONDS, RestartCheckProvider, Voters
+from providers.restart_check import RECOVERY_SECONDS, RestartCheckProvider, Voters
 
 WELL, ILL = True, False
 CASES: list[tuple[str, dict[str, bool], tuple[str, ...], list[str]]] = [
@@ -77,12 +77,12 @@ def test_a_refusal_names_who_is_down_and_the_remedy(now: Any) -> None:
         Exception, match=r"a is not restarted .* c is already down.*GALERA_SWARM_RESTART=anyway"
     ):
         change(check_seeing(LACKING))
-    assert now.now > BLIP_SECONDS
+    assert now.now > RECOVERY_SECONDS
 
 
 def test_a_voter_that_recovers_is_waited_for(now: Any) -> None:
     assert change(check_seeing(LACKING, LACKING, WHOLE))["triggers"] == ["2"]
-    assert now.now < BLIP_SECONDS
+    assert now.now < RECOVERY_SECONDS
 
 
 def test_the_restart_proceeds_if_the_member_does_not_answer(now: Any) -> None:

@@ -79,7 +79,7 @@ def test_every_optional_key_is_in_one_of_the_tables() -> None:
 def test_keys_listed_as_irrelevant_change_no_docker_object(
     root: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(guard, "too_dear", lambda *_: None)
+    monkeypatch.setattr(guard, "budget_refusal", lambda *_: None)
     first, *others = [objects(deployed(config, root)) for config in ELSEWHERE]
     for other in others:
         assert other == first

@@ -17,8 +17,8 @@ def usd(monthly: int) -> Price:
     return Price(hourly=None, monthly=Decimal(monthly), currency="USD")
 
 
-def cost(deed: str, now: Price | str, after: Price | str, change: Price | str) -> Cost:
-    return Cost(fqdn="db-1.example.com", deed=deed, now=now, after=after, change=change)
+def cost(action: str, now: Price | str, after: Price | str, change: Price | str) -> Cost:
+    return Cost(fqdn="db-1.example.com", action=action, now=now, after=after, change=change)
 
 
 KNOWN = cost(KEPT, usd(60), usd(60), usd(0))

@@ -37,7 +37,7 @@ def judged(account: FakeAccount, maximum: int, monkeypatch: pytest.MonkeyPatch) 
     """Return the guard's refusal, if any, of one order with a fallback datacenter."""
     monkeypatch.setattr(budget, "connect", lambda *_: api_on(account))
     order = declared(fallback_datacenters=("sao01",)).to_props()
-    return budget.too_dear(CLOUD, {"maximum": maximum, "preview": False}, [order], Moves())
+    return budget.budget_refusal(CLOUD, {"maximum": maximum, "preview": False}, [order], Moves())
 
 
 @pytest.mark.parametrize("fault", ["429", "500", "lost before commit"])

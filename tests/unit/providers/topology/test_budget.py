@@ -45,5 +45,5 @@ def test_an_order_may_go_where_it_costs_more(
         account.add("db-1", "example.com", tagReferences=[{"tag": {"name": "galera-swarm:test"}}])
     orders = [declared(fallback_datacenters=elsewhere).to_props()]
     cloud = {"username": "u", "apiKey": "k"}
-    refused = budget.too_dear(cloud, {"maximum": 100, "preview": False}, orders, Moves())
+    refused = budget.budget_refusal(cloud, {"maximum": 100, "preview": False}, orders, Moves())
     assert refused is None if expected is None else refused and refused.startswith(expected)
