@@ -37,7 +37,7 @@ class Incident:
         return f"{KEPT_IN}/{self.time}/data"
 
     @property
-    def whereabouts(self) -> str:
+    def location(self) -> str:
         """Describe where the old data is."""
         known = {"kept": f"kept in {self.path}", "pending": "still in place", "deleted": "not kept"}
         return known.get(self.data, f"not kept: {self.data}")

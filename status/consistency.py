@@ -78,7 +78,7 @@ def _voted_out(member: str, incident: Incident, stack: str) -> Iterator[str]:
     yield f"\n{member} {incident.summary} at {utc_time(incident.time)}. Acknowledged changes may be missing."
     yield f"  statement: {printable(incident.statement) or 'unknown'}"
     yield f"  votes:     {incident.votes or 'unknown'} (position {incident.position})"
-    yield f"  old data:  {incident.whereabouts}"
+    yield f"  old data:  {incident.location}"
     yield "  See docs/runbooks/cluster.md#a-member-was-voted-out, then run:"
     yield f"  galera-swarm acknowledge --member {member} --stack {stack}"
 

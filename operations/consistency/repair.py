@@ -48,7 +48,7 @@ def resync(outputs: Outputs, name: str, donor: str, confirm: Confirm) -> None:
     new = set(now.findings.incidents) - set(answers[name].findings.incidents)
     if _why_stuck(answers[name]):  # the earlier attempt has moved the data aside
         new = {incident for incident in now.findings.incidents if incident.data == "kept"} or new
-    where = max(new, key=lambda incident: incident.time).whereabouts if new else "not kept"
+    where = max(new, key=lambda incident: incident.time).location if new else "not kept"
     source = _donor_of(member)
     if not source or donor not in ("", source):
         fault = f"it copied from {source}, not from {donor}" if source else "its log shows no state transfer"
@@ -131,7 +131,7 @@ def acknowledge(outputs: Outputs, name: str, *, delete_data: bool, confirm: Conf
     missing = []
     for member in (member for member in chosen if due[member.name]):
         for incident in due[member.name]:
-            print(f"{member.name}: {printable(str(incident))}\n  old data: {incident.whereabouts}")
+            print(f"{member.name}: {printable(str(incident))}\n  old data: {incident.location}")
         if delete_data and not confirm(member.name):
             message = f"nothing was changed on {member.name}"
             raise OperationError(message)
@@ -142,7 +142,7 @@ def acknowledge(outputs: Outputs, name: str, *, delete_data: bool, confirm: Conf
             incident for incident in after.incidents if delete_data and str(incident.time) in times.split()
         ]
         missing += [
-            f"the old data of {member.name} is not deleted: it is {old_data.whereabouts}" for old_data in left
+            f"the old data of {member.name} is not deleted: it is {old_data.location}" for old_data in left
         ]
         is_deleted = delete_data and not left
         print(f"{member.name}: acknowledged{', and its old data is deleted' if is_deleted else ''}.")
