@@ -61,9 +61,9 @@ def suggestion(word: str, candidates: Iterable[str]) -> str:
         return text.lstrip("-").upper().replace("-", "_")
 
     by_spelling = {plain(candidate): candidate for candidate in candidates}
-    meant = _SYNONYMS.get(plain(word), plain(word))
-    nearest = get_close_matches(meant, by_spelling, n=1)
-    nearest += [spelling for spelling in by_spelling if meant and spelling.startswith(meant)]
+    intended = _SYNONYMS.get(plain(word), plain(word))
+    nearest = get_close_matches(intended, by_spelling, n=1)
+    nearest += [spelling for spelling in by_spelling if intended and spelling.startswith(intended)]
     return f" (did you mean {by_spelling[nearest[0]]}?)" if nearest else ""
 
 
@@ -174,10 +174,10 @@ def _refuse_limits(command: Command) -> None:
 
 def _refuse_other_stack(command: Command) -> None:
     """Refuse to fall back to the dev stack while PULUMI_STACK names another."""
-    meant = os.environ.get("PULUMI_STACK") or DEV_STACK
-    if "STACK" not in os.environ and meant != DEV_STACK:
+    intended = os.environ.get("PULUMI_STACK") or DEV_STACK
+    if "STACK" not in os.environ and intended != DEV_STACK:
         message = f"PULUMI_STACK is set, but {command.name} would act on {DEV_STACK}; nothing was changed"
-        raise ToolError(message, f"add --stack {meant}, or STACK={meant} on make's command line")
+        raise ToolError(message, f"add --stack {intended}, or STACK={intended} on make's command line")
 
 
 def _refuse_unread_variables(command: Command, words: Sequence[str]) -> None:

@@ -23,7 +23,7 @@ def confirm_outside_sandbox(options: Namespace, consequence: str) -> None:
             raise ToolError(message)
 
 
-def agrees(options: Namespace, name: str, deed: str, *, destroys: bool = True) -> bool:
+def agrees(options: Namespace, name: str, action: str, *, destroys: bool = True) -> bool:
     """Return whether the operator types `name`. Without a terminal, the command needs `--yes`.
 
     Outside the sandbox, a command that `destroys` data also needs the stack's name.
@@ -33,7 +33,7 @@ def agrees(options: Namespace, name: str, deed: str, *, destroys: bool = True) -
     if not sys.stdin.isatty():
         message = "there is no terminal to ask for confirmation; nothing was changed"
         raise ToolError(message, "add --yes, or YES=1 on make's command line")
-    if not _typed(name, deed):
+    if not _typed(name, action):
         return False
     is_enough = not destroys or name == options.stack or _in_sandbox(options)
     return is_enough or _typed(options.stack, "confirm the stack")
@@ -45,7 +45,7 @@ def _in_sandbox(options: Namespace) -> bool:
     return is_local(options.stack)
 
 
-def _typed(name: str, deed: str) -> bool:
+def _typed(name: str, action: str) -> bool:
     # On stderr, so that the question is seen when the output is redirected.
-    print(f"\nType {name} to {deed}: ", end="", file=sys.stderr, flush=True)
+    print(f"\nType {name} to {action}: ", end="", file=sys.stderr, flush=True)
     return sys.stdin.readline().strip() == name

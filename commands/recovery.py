@@ -47,27 +47,29 @@ _OPTIONS = (
     option("--force", default="", metavar="NAME", variable="FORCE", help="this member, even if data is lost"),
     YES,
 )
-_ASKS = "It shows the position of every member and asks for confirmation before it changes anything."
+_CONFIRMS_FIRST = (
+    "It shows the position of every member and asks for confirmation before it changes anything."
+)
 
 COMMANDS = (
     Command(
         name="promote",
         summary="After a loss of quorum, make the most advanced running member Primary",
-        details=_ASKS,
+        details=_CONFIRMS_FIRST,
         options=_OPTIONS,
         run=_promote,
     ),
     Command(
         name="discard",
         summary="Delete the data of a parked member, which then rejoins by SST",
-        details=f"Transactions that only this member has are lost.\n{_ASKS}",
+        details=f"Transactions that only this member has are lost.\n{_CONFIRMS_FIRST}",
         options=_OPTIONS,
         run=_discard,
     ),
     Command(
         name="force-bootstrap",
         summary="Force a bootstrap from a parked member",
-        details=f"Newer transactions on other members are lost.\n{_ASKS}\n`consent` is an alias.",
+        details=f"Newer transactions on other members are lost.\n{_CONFIRMS_FIRST}\n`consent` is an alias.",
         options=_OPTIONS,
         run=_force_bootstrap,
     ),
