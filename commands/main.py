@@ -12,7 +12,7 @@ from commands.command import Command
 from commands.tree import COMMANDS, overview, parse
 from tools.errors import PartlyDoneError, explained
 from tools.proxies import proxy_variables
-from tools.terminal.streams import complain, is_write_failure, run_with_streams
+from tools.terminal.streams import is_write_failure, print_error, run_with_streams
 
 FAILED, PARTLY_DONE, INTERRUPTED = 1, 5, 130
 #: The hidden command with which the installed `galera-swarm` completes a command line.
@@ -61,12 +61,12 @@ def _run(words: Sequence[str], *, enter: bool) -> int:
         with unlocked_keys(options.stack), _lock(command, options):
             return command.run(options) or 0
     except KeyboardInterrupt:
-        complain(f"\n{who}: interrupted; run it again to continue")
+        print_error(f"\n{who}: interrupted; run it again to continue")
         return INTERRUPTED
     except Exception as exc:  # no command ends in a traceback
         if is_write_failure(exc):
             raise
-        complain(f"{who}: {explained(exc)}")
+        print_error(f"{who}: {explained(exc)}")
         for note in getattr(exc, "__notes__", ()):
             print(note, file=sys.stderr)
         return PARTLY_DONE if isinstance(exc, PartlyDoneError) else FAILED

@@ -47,10 +47,10 @@ def new(directory: Path, name: str | None, version: str, *, copy: bool = False) 
     """Make a project in a directory that does not exist yet, or is empty. Raises CommandError."""
     _refuse_a_pinned_command()
     place = directory.resolve()
-    there = {entry.name for entry in place.iterdir()} - {".git"} if place.is_dir() else set()
+    existing = {entry.name for entry in place.iterdir()} - {".git"} if place.is_dir() else set()
     begun = record.read(place) if place.is_dir() else None
     # A record without a version is from an interrupted `new`, which is resumed.
-    if place.exists() and (there or not place.is_dir()) and (begun is None or begun.version):
+    if place.exists() and (existing or not place.is_dir()) and (begun is None or begun.version):
         _refuse(place)
     wanted = name or _NOT_IN_A_NAME.sub("-", place.name).strip("-") or "db"
     if _NOT_IN_A_NAME.search(wanted) or len(wanted) > _LONGEST_NAME:

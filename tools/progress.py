@@ -13,7 +13,7 @@ _TERMINAL_EVERY_SECONDS = 0.5
 _LOG_EVERY_SECONDS = 15.0
 
 
-def say(text: str) -> None:
+def print_message(text: str) -> None:
     """Print a message, unbuffered. In a terminal, its lines break between words."""
     show(text)
 
@@ -52,7 +52,7 @@ def step(what: str, usual_seconds: float | None = None) -> Iterator[None]:
     ended = threading.Event()
     terminal = device_of().can_redraw
     if not terminal:
-        say(f"{what} …" + (f" (usually {duration(usual_seconds)})" if usual_seconds else ""))
+        print_message(f"{what} …" + (f" (usually {duration(usual_seconds)})" if usual_seconds else ""))
 
     def report() -> None:
         every = _TERMINAL_EVERY_SECONDS if terminal else _LOG_EVERY_SECONDS
@@ -61,7 +61,7 @@ def step(what: str, usual_seconds: float | None = None) -> Iterator[None]:
             if terminal:
                 print(f"\r\033[K{live_line(line)}", end="", flush=True)
             else:
-                say(f"  {line}")
+                print_message(f"  {line}")
 
     reporter = threading.Thread(target=report, daemon=True)
     reporter.start()
@@ -73,4 +73,4 @@ def step(what: str, usual_seconds: float | None = None) -> Iterator[None]:
         ended.set()
         reporter.join()
         print("\r\033[K" * terminal, end="")
-        say(f"{what}: {outcome} in {duration(time.monotonic() - begun)}")
+        print_message(f"{what}: {outcome} in {duration(time.monotonic() - begun)}")

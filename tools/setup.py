@@ -15,7 +15,7 @@ from tools.install import docker_engine, engine_install, plugin_install, python_
 from tools.install.background_build import BackgroundBuild
 from tools.install.packages import programs_step
 from tools.install.steps import Step, perform
-from tools.progress import duration, say
+from tools.progress import duration, print_message
 
 
 def main(arguments: list[str] | None = None) -> int:
@@ -45,7 +45,7 @@ def main(arguments: list[str] | None = None) -> int:
         return 130
     if not options.quiet or (count and not options.only):
         done = f"{count} step{'s' * (count != 1)} done" if count else "everything is installed"
-        say(f"setup: {done} ({duration(time.monotonic() - begun)})")
+        print_message(f"setup: {done} ({duration(time.monotonic() - begun)})")
     return 0
 
 
@@ -74,9 +74,9 @@ def _check(steps: list[Step]) -> int:
     undone = [step for step in steps if not step.is_done()]
     for step in steps:
         state = f"to do, usually {duration(step.usual_seconds)}" if step in undone else "there"
-        say(f"{step.name:8} {state:28} {step.what}")
+        print_message(f"{step.name:8} {state:28} {step.what}")
         if step.name == "plugins" and plugin_install.are_substitutes():
-            say(f"{'':8} {plugin_install.SUBSTITUTES}")
+            print_message(f"{'':8} {plugin_install.SUBSTITUTES}")
     return 1 if undone else 0
 
 

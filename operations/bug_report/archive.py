@@ -24,7 +24,7 @@ from operations.errors import OperationError
 from settings.stack_file import encrypted_keys
 from tools.checkout import IS_OWN_PROGRAM, LOGS, ROOT, SOURCE, stack_config
 from tools.errors import PartlyDoneError
-from tools.progress import say, step
+from tools.progress import print_message, step
 
 _STATUS_SECONDS = 180
 _SECRET_VARIABLES = ("SL_API_KEY", "SL_USERNAME", "PULUMI_CONFIG_PASSPHRASE", "PULUMI_ACCESS_TOKEN")
@@ -67,8 +67,10 @@ def write_report(stack: DeployedStack, file: Path | None, *, lines: int) -> None
             files |= of_server
         files["status.txt"] = status.result()
     write_archive(file, name, files, Redactor(secrets))
-    say(f"{file.resolve()}: {len(files)} files, {file.stat().st_size / 1024:.0f} KiB")
-    say("Secrets are removed, but addresses, names and logged statements are not: read it before sharing.")
+    print_message(f"{file.resolve()}: {len(files)} files, {file.stat().st_size / 1024:.0f} KiB")
+    print_message(
+        "Secrets are removed, but addresses, names and logged statements are not: read it before sharing."
+    )
     if missing := _missing(files):
         done = f"{file} is written"
         raise PartlyDoneError(done, missing)

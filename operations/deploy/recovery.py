@@ -33,7 +33,7 @@ from operations.deploy.deployment import (
 from operations.deploy.docker_objects import find_id, is_gone
 from tools.checkout import IS_OWN_PROGRAM, PROGRAM_VARIABLE, PROJECT, PULUMI_HOME, ROOT
 from tools.errors import ToolError
-from tools.progress import say, step
+from tools.progress import print_message, step
 
 _HELPERS = (b"pulumi.dynamic", b"pulumi-resource-", b"pulumi-language-")
 _ENGINE = "pulumi"
@@ -117,7 +117,7 @@ def release_lock(directory: Path, stack: str) -> None:
             message = f"stack {stack} is being changed by process {pid} since {holder.get('timestamp')}"
             raise ToolError(message, f"wait for it, or stop it with: kill -INT {pid}")
         lock.unlink(missing_ok=True)
-        say(f"released the lock that the killed process {pid} left on stack {stack}")
+        print_message(f"released the lock that the killed process {pid} left on stack {stack}")
 
 
 def end_orphans() -> None:
@@ -132,7 +132,7 @@ def end_orphans() -> None:
             break
         pause.wait(0.05)
     if orphans:
-        say(f"stopped {len(orphans)} helper process(es) left by a killed Pulumi run")
+        print_message(f"stopped {len(orphans)} helper process(es) left by a killed Pulumi run")
 
 
 def settle(stack: str, environment: Mapping[str, str]) -> None:

@@ -13,7 +13,7 @@ from pathlib import Path
 from client.state_file import checkpoint_file
 from tools.checkout import DEV_STACK, ROOT, STATE, stack_config
 from tools.errors import ToolError
-from tools.progress import say
+from tools.progress import print_message
 
 DIRECTORY = STATE / "config"
 _ENCRYPTION = re.compile(r"^(encryptionsalt|encryptedkey|secretsprovider):[^\n]*\n?", re.MULTILINE)
@@ -38,7 +38,7 @@ def effective_config(stack: str) -> Path:
     if stack == DEV_STACK and _salt_of_others(text) and checkpoint_file(STATE / ".pulumi", stack) is None:
         text = _SALT.sub("", text)
         _write(shared, text)
-        say(f"removed the unused encryption salt of another passphrase from {shared.name}")
+        print_message(f"removed the unused encryption salt of another passphrase from {shared.name}")
     text = with_encryption_of(copy.read_text("utf-8") if copy.exists() else "", text)
     project_directory()
     _write(copy, text)

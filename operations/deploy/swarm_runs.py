@@ -11,7 +11,7 @@ from operations.deploy.docker_objects import has_no_leader, is_gone
 from operations.deploy.engine_run import EngineStack
 from operations.deploy.events import RunEvents
 from tools.errors import ToolError
-from tools.progress import say
+from tools.progress import print_message
 
 LEADER_SECONDS = 180
 Resources = Sequence[Mapping[str, Any]]
@@ -54,7 +54,7 @@ def await_leader(resources: Resources) -> bool:
     provider = swarm_provider(resources)
     if not provider or not has_no_leader(provider):
         return False
-    say("waiting for the swarm's managers to elect a leader")
+    print_message("waiting for the swarm's managers to elect a leader")
     deadline = time.monotonic() + LEADER_SECONDS
     while has_no_leader(provider):
         if time.monotonic() > deadline:

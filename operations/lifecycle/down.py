@@ -20,7 +20,7 @@ from operations.lifecycle.other_services import name_other_services
 from tools.checkout import IS_OWN_PROGRAM, ROOT
 from tools.environment import checkout_backend, is_local
 from tools.errors import PartlyDoneError, ToolError
-from tools.progress import say
+from tools.progress import print_message
 
 #: The Docker provider's error when a container needs its whole grace period. The service is gone by then.
 _SLOW_CONTAINER = "error on wait for container"
@@ -46,13 +46,13 @@ def take_down(
     """
     stack, volumes, missing = EngineStack.open(name), list[str](), list[str]()
     if not _is_known(stack):
-        say(f"stack {name} was not up")
+        print_message(f"stack {name} was not up")
     elif stack.local and force:
         stack.recover()
         if not kept:
             _refuse_to_forget(name, stack.resources())
         _remove(stack, "--force")
-        say(f"stack {name} is abandoned")
+        print_message(f"stack {name} is abandoned")
     else:
         with changing(stack, "down") as announce, tempfile.NamedTemporaryFile("r") as left_behind:
             resources = stack.resources()
@@ -68,9 +68,9 @@ def take_down(
                 refuse_other_providers(name, resources)
             _destroy(stack, resources, confirm, announce, keeps_data=keeps_data, verbose=verbose)
             missing += sorted(set(left_behind.read().splitlines()))
-            say(f"stack {name} is destroyed")
+            print_message(f"stack {name} is destroyed")
             if volumes and not delete_data:
-                say(f"its data stays on the servers, in the Docker volumes {', '.join(volumes)}")
+                print_message(f"its data stays on the servers, in the Docker volumes {', '.join(volumes)}")
     if delete_data and not volumes and stack.has_existing_servers:
         missing.append("no volume was deleted: the state names none; use `docker volume rm` on the servers")
     if stack.local and (ROOT / ".sandbox").exists():
@@ -83,10 +83,12 @@ def take_down(
 def _release_sandbox(name: str, *, force: bool) -> None:
     if others := _others_in_the_sandbox(name):
         left = ", and still holds the abandoned servers" if force else ""
-        say(f"the sandbox stays up for {', '.join(others)}{left}")
-        say(f"it is removed with the last stack: galera-swarm down --stack {others[0]}")
+        print_message(f"the sandbox stays up for {', '.join(others)}{left}")
+        print_message(f"it is removed with the last stack: galera-swarm down --stack {others[0]}")
     elif has_plain_servers():
-        say("the sandbox stays up for its plain servers; to delete them too: galera-swarm sandbox down")
+        print_message(
+            "the sandbox stays up for its plain servers; to delete them too: galera-swarm sandbox down"
+        )
     else:
         sandbox("down")
 
@@ -172,7 +174,7 @@ def _destroy(
             swarm_runs.await_leader(resources)
         name_other_services(stack.name, resources)
         if keeps_data and not kept_data.can_start_again(resources):
-            say(
+            print_message(
                 "warning: servers were replaced or removed, so a later `up` may be unable to start from the"
                 " kept data; make a dump or a backup first (docs/how-to/existing-servers.md)"
             )
@@ -182,7 +184,7 @@ def _destroy(
             stack.ask("state", "unprotect", guard, "--yes", "--stack", stack.name)
         if keeps_data:
             kept_data.keep_passwords(stack)
-        say(f"Destroying stack {stack.name}")
+        print_message(f"Destroying stack {stack.name}")
         with _offering_to_abandon(stack):
             _refresh_and_destroy(stack, resources, verbose=verbose)
     if stack.local and stack.in_checkout:
@@ -221,7 +223,7 @@ def _refresh_and_destroy(
         stack.change("destroy", verbose=verbose)
     except ToolError as exc:
         if retries and _SLOW_CONTAINER in exc.problem:
-            say("a container was slow to stop; continuing")
+            print_message("a container was slow to stop; continuing")
         elif not (retries and swarm_runs.await_leader(resources)):
             raise
         _refresh_and_destroy(stack, resources, verbose=verbose, retries=retries - 1)

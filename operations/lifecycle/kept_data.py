@@ -7,7 +7,7 @@ from typing import Any
 
 from operations.deploy.engine_run import EngineStack
 from operations.stack_file.edit import set_value
-from tools.progress import say
+from tools.progress import print_message
 
 #: Read by the provider that cleans up an existing server (providers/existing).
 DELETE_VOLUMES = "GALERA_SWARM_DELETE_VOLUMES"
@@ -75,7 +75,7 @@ def keep_passwords(stack: EngineStack) -> None:
     exported = json.loads(stack.ask("stack", "export", "--show-secrets", "--stack", stack.name))
     for key, password in generated_passwords(exported["deployment"]["resources"]).items():
         set_value(stack.name, key, password, secret=True)
-        say(f"stored {key} in Pulumi.{stack.name}.yaml, encrypted: the kept data needs it")
+        print_message(f"stored {key} in Pulumi.{stack.name}.yaml, encrypted: the kept data needs it")
 
 
 def generated_passwords(resources: Resources) -> dict[str, str]:

@@ -8,7 +8,7 @@ from operations.deploy.docker_objects import services_of
 from operations.deploy.swarm_runs import swarm_provider
 from services.agent_common.masking import printable
 from tools.errors import ToolError
-from tools.progress import say
+from tools.progress import print_message
 
 _COMPOSE_STACK = "com.docker.stack.namespace"
 
@@ -24,7 +24,9 @@ def name_other_services(stack: str, resources: Sequence[Mapping[str, Any]]) -> N
         return
     services = services_of(provider)
     if services is None:
-        say("warning: the swarm's services could not be listed; any that you deployed there end with it")
+        print_message(
+            "warning: the swarm's services could not be listed; any that you deployed there end with it"
+        )
         return
     others = [service["Spec"] for service in services if service["ID"] not in ours]
     if not others:
@@ -37,7 +39,9 @@ def name_other_services(stack: str, resources: Sequence[Mapping[str, Any]]) -> N
         )
         removals = sorted({f"galera-swarm docker --stack {stack} {_removal(service)}" for service in using})
         raise ToolError(message, f"save their data, then: {'; '.join(removals)}")
-    say(f"warning: {found}. They end with the swarm; on ordered servers, their volumes are deleted too.")
+    print_message(
+        f"warning: {found}. They end with the swarm; on ordered servers, their volumes are deleted too."
+    )
 
 
 def _used_by(spec: Mapping[str, Any]) -> set[str]:

@@ -18,7 +18,7 @@ from services.agent_common.masking import printable
 from tools.errors import PartlyDoneError, ToolError
 from tools.install.background_build import BackgroundBuild
 from tools.install.steps import perform
-from tools.progress import duration, say
+from tools.progress import duration, print_message
 from tools.setup import chosen
 from tools.terminal.layout import show
 
@@ -59,7 +59,7 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
             plan = show_repairs(stack)
             if confirm:
                 review(stack, confirm)
-            say(f"Deploying stack {name}")
+            print_message(f"Deploying stack {name}")
 
             def begin() -> None:
                 announce()
@@ -70,18 +70,20 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
                 changes = stack.change("up", verbose=verbose, events=RunEvents(on_change=begin))
             except ToolError:
                 for repair in (repair for repair in plan.repairs if not repair.refresh and not repair.user):
-                    say(f"note: this repair ran before the deployment stopped: {printable(repair.fault)}")
+                    print_message(
+                        f"note: this repair ran before the deployment stopped: {printable(repair.fault)}"
+                    )
                 raise
         if stack.local:
             sandbox.record_ready(name)
-        say("")
+        print_message("")
         verdict = status.show(is_outdated=bool(changes or plan.repairs))
         if not verdict.are_synced:
             raise NotSyncedError(name, changes)
     missing = [*_left_of(stack, plan), *verdict.missing]
     summary = ", ".join(f"{number} {kind}" for kind, number in sorted(changes.items()))
-    say(f"\n{'ended after' if missing else 'done in'} {duration(time.monotonic() - begun)}")
-    say(f"changes: {summary}" if changes else "no other changes" if plan.repairs else "no changes")
+    print_message(f"\n{'ended after' if missing else 'done in'} {duration(time.monotonic() - begun)}")
+    print_message(f"changes: {summary}" if changes else "no other changes" if plan.repairs else "no changes")
     if missing:
         error = IncompleteError(name, changes, missing)
         if verdict.after_error:
@@ -128,7 +130,7 @@ def _plan_repairs(stack: EngineStack) -> Plan:
 
 def _shown(plan: Plan) -> Plan:
     if lines := list(plan.lines()):
-        say("\n".join(lines))
+        print_message("\n".join(lines))
     return plan
 
 
@@ -140,9 +142,9 @@ def _repair(stack: EngineStack, plan: Plan, begin: Callable[[], None], *, verbos
         begin()
         try:
             for line in repair.carry_out():
-                say(line)
+                print_message(line)
         except Exception as exc:  # noqa: BLE001 - the run goes on, and its end reports what is left
-            say(f"warning: a repair failed ({repair.fault}): {exc!r}")
+            print_message(f"warning: a repair failed ({repair.fault}): {exc!r}")
     if targets := [f"--target={urn}" for repair in plan.repairs for urn in repair.refresh]:
         swarm_runs.refresh(stack, *targets, verbose=verbose)
     stack.environment[INCOMPLETE_USERS] = "\n".join(repair.user for repair in plan.repairs if repair.user)
@@ -183,7 +185,7 @@ def refresh(name: str, *, verbose: bool) -> None:
     stack = _prepared(name, must_exist=True)
     with changing(stack, "refresh"):
         _plan_repairs(stack)  # for its refusal: in another swarm, every Docker object would seem deleted
-        say(f"Refreshing stack {name}")
+        print_message(f"Refreshing stack {name}")
         drifted = 0
         for _ in range(2):  # a read gives up within seconds, which a busy server can exceed
             events = RunEvents()
@@ -191,18 +193,18 @@ def refresh(name: str, *, verbose: bool) -> None:
             if not events.unread():
                 break
     for user in filter(resets, stack.deployment().get("resources") or ()):
-        say(
+        print_message(
             f"warning: user {user['id']} was changed by SQL. At the next `up`, {resets(user)}."
             " To keep the change, declare it in database.users first."
         )
     if drifted:
         after = f"to see what `up` would repair: galera-swarm preview --stack {name}"
-        say(f"{drifted} resources differed from the state; {after}")
+        print_message(f"{drifted} resources differed from the state; {after}")
     if unread := events.unread():
         done, remedy = "the other resources are refreshed", f"galera-swarm status --stack {name}"
         raise PartlyDoneError(done, unread, f"{remedy}, repair what it reports, and refresh again")
     if not drifted:
-        say("the state is up to date")
+        print_message("the state is up to date")
 
 
 def _prepared(name: str, *, must_exist: bool = False) -> EngineStack:
@@ -219,7 +221,7 @@ def _prepared(name: str, *, must_exist: bool = False) -> EngineStack:
             raise ToolError(message, f"galera-swarm up --stack {name}")
         if stack.local and not sandbox.is_ready(name):
             needs = stack.needs()
-            say("Starting the sandbox")
+            print_message("Starting the sandbox")
             sandbox.sandbox("up", *needs)
         compiling.finish()
     return stack

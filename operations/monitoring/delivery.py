@@ -22,7 +22,7 @@ from client.outputs import Outputs
 from operations.errors import OperationError
 from providers.containers import require_container
 from services.agent_common.masking import printable
-from tools.progress import say, step
+from tools.progress import print_message, step
 
 #: This alert has its own route, without the usual delays (components/monitoring/messages.py).
 ALERT = "TestAlert"
@@ -63,11 +63,13 @@ def send_test_alert(outputs: Outputs) -> int:
             failures = _send(manager, kinds)
     for kind in kinds:
         answer = f"FAILED: {printable(failures[kind])}" if kind in failures else "accepted"
-        say(f"  {_NAMES.get(kind, kind):10} {answer}")
+        print_message(f"  {_NAMES.get(kind, kind):10} {answer}")
     if failures:
-        say("Correct monitoring.alerts and run `galera-swarm up`. AlertsUnsent fires for about 10 minutes.")
+        print_message(
+            "Correct monitoring.alerts and run `galera-swarm up`. AlertsUnsent fires for about 10 minutes."
+        )
         return NOT_DELIVERED
-    say(f"Check that the message has arrived. The alert resolves by itself in {FIRING_SECONDS} s.")
+    print_message(f"Check that the message has arrived. The alert resolves by itself in {FIRING_SECONDS} s.")
     return 0
 
 

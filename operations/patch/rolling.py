@@ -17,7 +17,7 @@ from providers.patience import DATA_SECONDS, NotYet, Patience
 from providers.ssh import SshError
 from providers.swarm.docker_releases import derives_other_keys
 from settings.last_copy import Volatile, judge_restart
-from tools.progress import say, step
+from tools.progress import print_message, step
 
 #: How long a transient problem may take to clear before a server is taken out.
 SETTLE_SECONDS = 60.0
@@ -53,7 +53,9 @@ class Patching:
         """Print what `run` would do. Only the package lists change. Raises OperationError."""
         plan = self._survey(self.chosen, lambda server: server.updates("refresh_lists"))
         for name, updates in plan.items():
-            say(f"{name}: {_described(replace(updates, reboot=updates.reboot or _ASKED * self.reboot))}")
+            print_message(
+                f"{name}: {_described(replace(updates, reboot=updates.reboot or _ASKED * self.reboot))}"
+            )
         self._refuse_other_keys(plan)
 
     def run(self) -> None:
@@ -64,7 +66,7 @@ class Patching:
                 self.servers[name].await_boot()
         plan = self._survey(list(dict.fromkeys([*drained, *self.chosen])), self._prepare)
         for name, updates in plan.items():
-            say(f"{name}: {_described(updates)}")
+            print_message(f"{name}: {_described(updates)}")
         due = [name for name in plan if name in drained or plan[name] != Updates()]
         self._refuse_other_keys(plan)
         self._refuse_loss(name for name in due if name not in drained)
@@ -80,7 +82,9 @@ class Patching:
             due.remove(name)
         for name in self.chosen:
             self.servers[name].forget_reboot()
-        say(f"{patched} of {len(plan)} servers patched, {rebooted} rebooted" if patched else "nothing to do")
+        print_message(
+            f"{patched} of {len(plan)} servers patched, {rebooted} rebooted" if patched else "nothing to do"
+        )
 
     def _survey(self, names: Sequence[str], ask: Callable[[Server], Updates]) -> dict[str, Updates]:
         with step("Checking for updates"), ThreadPoolExecutor(max_workers=8) as pool:

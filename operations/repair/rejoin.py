@@ -26,7 +26,7 @@ from providers.ssh import SshError, connect
 from services.agent_common.masking import printable
 from settings.last_copy import judge_restart
 from tools.errors import ToolError
-from tools.progress import say, step
+from tools.progress import print_message, step
 
 #: The recorded commands that run again, by the purpose in their command line (components/host/component.py).
 _REPEATED = {
@@ -118,7 +118,7 @@ class Rejoin:
         leave = "docker info -f '{{.Swarm.LocalNodeState}}' | grep -qx inactive || docker swarm leave --force"
         tasks = "docker ps -aq --filter label=com.docker.swarm.task | xargs -r docker rm -f"
         self._run("removing its former tasks", "sh -e", f"{leave}\n{tasks}\n", f"{again} --reset-docker")
-        say(f"{name} is reset; `up` now joins it to the swarm")
+        print_message(f"{name} is reset; `up` now joins it to the swarm")
 
     def _recorded_commands(self) -> list[tuple[str, str, str]]:
         """Pulumi cannot repeat them itself: its run needs a Docker that answers."""

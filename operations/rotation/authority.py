@@ -14,7 +14,7 @@ from operations.deploy.swarm_runs import swarm_provider
 from operations.lifecycle.up import Deploy, NotSyncedError, bring_up, incomplete_last
 from operations.shell.compose_secrets import has_other_ca
 from tools.errors import PartlyDoneError, ToolError
-from tools.progress import say
+from tools.progress import print_message
 
 #: The Pulumi program reads the same variable (providers/pki/succession.py).
 STEP_VARIABLE = "GALERA_SWARM_AUTHORITY"
@@ -76,7 +76,7 @@ def _bring_up(deploy: Deploy, name: str, finished: Callable[[Mapping[str, int]],
 
     def reported(changes: Mapping[str, int]) -> str:
         if step := finished(changes):
-            say(f"\n{STEPS[step]}")
+            print_message(f"\n{STEPS[step]}")
         return step
 
     try:

@@ -20,7 +20,7 @@ from components.ssh_key import GENERATED, generate
 from operations.lifecycle.up import bring_up, incomplete_last
 from tools.checkout import ROOT
 from tools.errors import ToolError
-from tools.progress import say
+from tools.progress import print_message
 
 _SECONDS = 80
 
@@ -101,7 +101,7 @@ def rotate(
         generate(files.next_key)
         new_public = public_key_of(files.next_key).replace(GENERATED, comment)
         for host in servers:
-            say(f"  {host.name}: added the new SSH key")
+            print_message(f"  {host.name}: added the new SSH key")
             run_script(host, files.current, ADMIT, new_public)
             run_script(host, files.next_key, "exit 0", "")
         os.link(files.current, files.previous_key)
@@ -110,7 +110,7 @@ def rotate(
     settle()
     old_public = public_key_of(files.previous_key)
     for host in servers:
-        say(f"  {host.name}: removed the old SSH key")
+        print_message(f"  {host.name}: removed the old SSH key")
         run_script(host, files.current, RETIRE, old_public)
     files.previous_key.unlink()
 

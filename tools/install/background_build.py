@@ -11,7 +11,7 @@ from types import TracebackType
 from tools.checkout import ROOT, import_path
 from tools.errors import ToolError
 from tools.install.steps import Step
-from tools.progress import say
+from tools.progress import print_message
 from tools.terminal.device import device_of
 
 _COMPILED = frozenset({"engine", "plugins"})
@@ -92,4 +92,4 @@ def _print_lines(lines: Iterable[str]) -> None:
     """Print whole lines, since other steps share the terminal and may be updating its last line."""
     for line in lines:
         print("\r\033[K" * device_of().can_redraw, end="")
-        say(line.rstrip("\n"))
+        print_message(line.rstrip("\n"))

@@ -9,7 +9,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from tools.progress import say
+from tools.progress import print_message
 
 #: A build that has been unused for this long is removed.
 _KEPT_SECONDS = 90 * 24 * 3600
@@ -51,7 +51,7 @@ def keep(key: str, program: Path) -> None:
             if time.time() - old.stat().st_mtime > _KEPT_SECONDS:
                 old.unlink()
     except OSError as error:
-        say(f"  the build is not cached for other projects: {error}")
+        print_message(f"  the build is not cached for other projects: {error}")
 
 
 def _link(source: Path, target: Path) -> None:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from tools.errors import ToolError
 from tools.install.steps import Step, logged
-from tools.progress import say
+from tools.progress import print_message
 
 #: The Debian and Ubuntu package for each program.
 DEBIAN_PACKAGES = {
@@ -154,7 +154,7 @@ def _update_lists(name: str) -> None:
                 time.sleep(_RETRY_SECONDS)
                 continue
             reason = next((line for line in last_run.splitlines() if line.startswith("E: ")), last_run)
-            say(f"  `apt-get update` failed; continuing with the lists that apt has. {reason}")
+            print_message(f"  `apt-get update` failed; continuing with the lists that apt has. {reason}")
         return
 
 

@@ -12,7 +12,7 @@ from tools.checkout import CONSTRAINTS, IS_OWN_PROGRAM, IS_THIN, REQUIREMENTS, R
 from tools.errors import ToolError
 from tools.install import packages
 from tools.install.steps import Step, fingerprint, logged, perform
-from tools.progress import say
+from tools.progress import print_message
 from tools.suitable_python import MINIMUM, NEWEST_KNOWN, for_packages
 
 
@@ -84,7 +84,9 @@ def _install() -> str:
         remedy = f"install python3.{known[-1]} on PATH, remove {VENV}, and run the command again"
         raise ToolError(message, remedy) from exc
     if (ROOT / "pyvenv.cfg").exists():
-        say("`pulumi new` left an unused virtual environment: rm -r bin include lib lib64 pyvenv.cfg")
+        print_message(
+            "`pulumi new` left an unused virtual environment: rm -r bin include lib lib64 pyvenv.cfg"
+        )
     return f"{VENV.name} follows {' and '.join(dict.fromkeys(path.name for path in REQUIREMENTS))}"
 
 

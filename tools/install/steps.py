@@ -12,7 +12,7 @@ from typing import TextIO
 
 from tools.checkout import LOGS, STAMPS, TOOLS
 from tools.errors import ToolError
-from tools.progress import say, step
+from tools.progress import print_message, step
 
 _TAIL_LINES = 25
 
@@ -65,7 +65,7 @@ def _perform(item: Step) -> bool:
         if not item.present():
             message = f"{item.what} succeeded, but its files are missing"
             raise ToolError(message)
-        say(f"  {how}")
+        print_message(f"  {how}")
         STAMPS.mkdir(parents=True, exist_ok=True)
         (STAMPS / item.name).write_text(item.key())
     return True

@@ -23,12 +23,14 @@ def fit(blocks: Sequence[Block], device: Device, rows: int) -> list[str]:
     """The blocks' lines. They exceed `rows` only if the shortest forms do."""
     forms = [[lay_out(form, device) for form in block.forms] for block in blocks]
     chosen = [len(block.forms) - 1 for block in blocks]
-    wishes = [(rank, at, form) for at, block in enumerate(blocks) for form, rank in enumerate(block.ranks)]
+    candidates = [
+        (rank, at, form) for at, block in enumerate(blocks) for form, rank in enumerate(block.ranks)
+    ]
 
     def lines(choice: Sequence[int]) -> list[str]:
         return [line for at, form in enumerate(choice) for line in forms[at][form]]
 
-    for _, at, form in sorted(wishes):
+    for _, at, form in sorted(candidates):
         longer = [*chosen[:at], form, *chosen[at + 1 :]]
         if form < chosen[at] and height_of(lines(longer), device.columns) <= rows:
             chosen = longer

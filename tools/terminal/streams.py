@@ -37,7 +37,7 @@ def run_with_streams(program: str, work: Callable[[], int]) -> int:
         has_no_reader = isinstance(error, BrokenPipeError)  # It has seen enough, as with `| head`.
         if not has_no_reader:
             with suppress(OSError):
-                complain(f"{program}: {error.filename or 'write error'}: {error.strerror}")
+                print_error(f"{program}: {error.filename or 'write error'}: {error.strerror}")
         _discard_unwritten()
         return CLOSED_PIPE if has_no_reader else 1
 
@@ -52,7 +52,7 @@ def is_write_failure(error: Exception) -> bool:
     return any(events & (select.POLLERR | select.POLLHUP) for _, events in streams.poll(0))
 
 
-def complain(text: str) -> None:
+def print_error(text: str) -> None:
     """Print a message on stderr."""
     print("\n".join(lay_out([text], device_of(sys.stderr))), file=sys.stderr)
 
