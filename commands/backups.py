@@ -21,13 +21,15 @@ if TYPE_CHECKING:
 @contextmanager
 def _readers(options: Namespace) -> Iterator[tuple["Outputs", list["Agent"]]]:
     """Yield the agents, which read the repository of `backup.restoreFrom` if there is one."""
-    from operations.backup.agents import agents_of, say
+    from operations.backup.agents import agents_of, print_progress
 
     outputs = stack_of(options).outputs()
     source = "" if options.own else (outputs.get("backup") or {}).get("restoreFrom")
     with agents_of(outputs, reads_source=bool(source)) as agents:
         if source:
-            say(f"reading the repository of backup.restoreFrom, {source}; --own reads this stack's")
+            print_progress(
+                f"reading the repository of backup.restoreFrom, {source}; --own reads this stack's"
+            )
         yield outputs, agents
 
 

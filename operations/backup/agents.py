@@ -34,7 +34,7 @@ def _reason(done: Completed) -> str:
     return OUTDATED if stderr.rpartition("\n")[2].startswith("KeyError") else stderr or done.reason()
 
 
-def say(text: str) -> None:
+def print_progress(text: str) -> None:
     """Print one line of progress."""
     print(printable(text), file=sys.stderr, flush=True)
 
@@ -73,7 +73,7 @@ class Agent:
             raise OperationError(printable(message))
         return done.stdout.strip()
 
-    def run(self, job: str, *args: str, on_line: Callable[[str], object] = say) -> list[str]:
+    def run(self, job: str, *args: str, on_line: Callable[[str], object] = print_progress) -> list[str]:
         """Run a job, and pass its output lines to `on_line` until it ends. Raises OperationError if it fails.
 
         Returns the parts of its work that the job has left out.

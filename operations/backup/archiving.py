@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from client.alertmanager import server_time
-from operations.backup.agents import Agent, active_agent, ask_any, say
+from operations.backup.agents import Agent, active_agent, ask_any, print_progress
 from operations.backup.listing import listed, moment, shown, stored
 from operations.errors import OperationError
 from providers.ssh import SshError
@@ -54,7 +54,7 @@ def archive_now(agents: list[Agent], read_end: Callable[[list[Agent]], int] = _e
     requested_at, began = _now(agents), time.monotonic()
     for attempt in range(_ATTEMPTS):
         if attempt:
-            say("waiting for the newest writes to be archived")
+            print_progress("waiting for the newest writes to be archived")
             time.sleep(_PAUSE_SECONDS)
         error = request_archiving(agents)
         end = read_end(agents)

@@ -17,7 +17,7 @@ from pathlib import Path
 from client.hosts import targets
 from client.outputs import Outputs
 from operations.backup import copy_source
-from operations.backup.agents import Agent, ask_any, say
+from operations.backup.agents import Agent, ask_any, print_progress
 from operations.backup.archiving import archive_now
 from operations.backup.copy_plan import (
     ORIGIN,
@@ -101,7 +101,7 @@ class Copier:
             for line in process.stdout or ():
                 output += line
                 if is_shown and line.startswith(("[", "snapshot")):
-                    say(line.strip())
+                    print_progress(line.strip())
             if status := process.wait():
                 errors.seek(0)
                 reason = without_secrets(errors.read().decode(errors="replace"))[-400:]
@@ -130,7 +130,7 @@ class Copier:
                     " disk mounted? Nothing was copied; add --create to start another copy there"
                 )
                 raise OperationError(message) from exc
-            say("there is no repository at the target: creating one")
+            print_progress("there is no repository at the target: creating one")
             self._run("target", "init", "--copy-chunker-params", joint=True)
         return self._snapshots("target")
 
@@ -152,13 +152,13 @@ class Copier:
             )
             raise OperationError(message)
         copy = self._transfer(source, copy, cluster, keep)
-        say("checking the copy")
+        print_progress("checking the copy")
         self._run("target", "check", "--read-data-subset=2%")
         tags = f"--tag={RECEIPT}={begun},{ORIGIN}={origin}"
         receipt = (f"--stdin-filename={RECEIPT}", f"--host={cluster}", tags)
         self._run("target", "backup", *receipt, "--stdin-from-command", "--", "echo", str(begun))
         if gone := sorted(to_forget(self._snapshots("target"), cluster, keep, begun)):
-            say(f"removing {len(gone)} expired snapshots from the copy")
+            print_progress(f"removing {len(gone)} expired snapshots from the copy")
             for ids in _portions(gone):
                 self._run("target", "forget", *ids)
             self._run("target", "prune")
@@ -177,7 +177,7 @@ class Copier:
         """
         for _ in range(_ROUNDS):
             wanted, self.refused = to_copy(source, copy, cluster, keep, int(time.time()))
-            say(f"copying {len(wanted)} new snapshots")
+            print_progress(f"copying {len(wanted)} new snapshots")
             for ids in _portions(wanted):
                 self._run("target", "copy", *ids, joint=True, is_shown=True)
             copy = self._snapshots("target")
@@ -279,4 +279,4 @@ def _conclude(agents: list[Agent], until: int, unarchived: str, refused: Sequenc
     done = f"the copy can be restored up to {shown(moment(str(until)))} UTC"
     if lacking:
         raise PartlyDoneError(done, lacking)
-    say(done)
+    print_progress(done)

@@ -39,12 +39,12 @@ def catalogue_of(snapshots: Sequence[Snapshot], cluster: str) -> Catalogue:
 
 def missing(source: Sequence[Snapshot], copy: Sequence[Snapshot], cluster: str) -> list[Snapshot]:
     """Return the cluster's snapshots, and those of Pulumi's state, that the copy lacks."""
-    there = {(snapshot.get("original") or snapshot["id"], snapshot["tree"]) for snapshot in copy}
+    copied_already = {(snapshot.get("original") or snapshot["id"], snapshot["tree"]) for snapshot in copy}
     return [
         snapshot
         for snapshot in source
         if (snapshot["hostname"] == cluster or "state" in _tags(snapshot)) and RECEIPT not in _tags(snapshot)
-        if (snapshot.get("original") or snapshot["id"], snapshot["tree"]) not in there
+        if (snapshot.get("original") or snapshot["id"], snapshot["tree"]) not in copied_already
     ]
 
 

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 from client.stack import DeployedStack
-from operations.backup.agents import say
+from operations.backup.agents import print_progress
 from operations.errors import OperationError
 from providers.galera import DatabaseProvider, DatabaseUserProvider, GaleraError
 from providers.ssh import SshError
@@ -43,7 +43,7 @@ def recreate_declared(stack: str) -> None:
         except (GaleraError, SshError) as exc:
             failures.append(f"{name} ({exc})")
         else:
-            say(f"{name} matches the stack's configuration")
+            print_progress(f"{name} matches the stack's configuration")
     if failures:
         message = (
             "the data is restored, but some databases or users differ from the configuration:"

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 
-from operations.backup.agents import Agent, active_agent, say
+from operations.backup.agents import Agent, active_agent, print_progress
 from operations.backup.target import planned, target
 from operations.errors import OperationError
 from providers.ssh import SshError
@@ -68,7 +68,9 @@ def extract(agents: list[Agent], request: Request, *, to: str, backup: str) -> l
     """
     wanted = target(to, backup)
     plan = planned(agents, backup or "-", wanted)
-    say(f"restoring into {request.into}, as of {plan.text}{plan.unarchived and f'; {plan.unarchived}'}")
+    print_progress(
+        f"restoring into {request.into}, as of {plan.text}{plan.unarchived and f'; {plan.unarchived}'}"
+    )
     for candidate in agents:
         with suppress(OperationError, SshError):  # a member that is down receives no copy
             candidate.ask("space")

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import NamedTuple
 
-from operations.backup.agents import OUTDATED, Agent, ask_any, say
+from operations.backup.agents import OUTDATED, Agent, ask_any, print_progress
 from operations.errors import OperationError
 from providers.patience import size_text
 from services.agent_common.masking import printable
@@ -51,7 +51,9 @@ def unreplicated(agents: list[Agent]) -> list[Unreplicated]:
     try:
         return [Unreplicated(*table) for table in json.loads(ask_any(agents, "unreplicated"))]
     except OperationError as exc:
-        say(f"warning: it is not known whether all tables are InnoDB, and so in the backups: {exc}")
+        print_progress(
+            f"warning: it is not known whether all tables are InnoDB, and so in the backups: {exc}"
+        )
         return []
 
 

@@ -12,7 +12,7 @@ from contextlib import suppress
 
 from client.members import members_of
 from client.outputs import Outputs
-from operations.backup.agents import Agent, active_agent, ask_any, say
+from operations.backup.agents import Agent, active_agent, ask_any, print_progress
 from operations.backup.declared import recreate_declared
 from operations.backup.listing import Unreplicated, not_backed_up, unreplicated
 from operations.backup.target import Plan, planned, target
@@ -60,14 +60,16 @@ def restore(
     states, unarchived = _states(agents), ""
     interrupted = next((agent for agent in agents if states[agent.member]["swapped"] in _FIRST), None)
     if interrupted and (resumes or _is_repeated(states, interrupted.member, wanted, backup)):
-        say("resuming a restore that was interrupted after the first member's data was in place")
+        print_progress("resuming a restore that was interrupted after the first member's data was in place")
         first, behind = interrupted, _behind(states, confirm, cluster)
     elif resumes:
         message = "no restore was interrupted after it had replaced data; nothing was changed"
         raise OperationError(message)
     else:
         if interrupted:
-            say("an earlier restore was interrupted; this one replaces it, and --resume would finish it")
+            print_progress(
+                "an earlier restore was interrupted; this one replaces it, and --resume would finish it"
+            )
         plan = planned(list(agents), backup or "-", wanted)
         if unarchived := plan.unarchived:
             _refuse_to_drop_writes(agents, states, plan)
@@ -81,7 +83,7 @@ def restore(
     with planned_work(outputs, "restore", stops_database=True):
         if behind:
             _swap(outputs, agents, first, uuid)
-        say("starting every member")  # an absent one starts once there is a server for it
+        print_progress("starting every member")  # an absent one starts once there is a server for it
         scale(_manager(outputs, agents).session, all_members, 1)
         _await_synced(outputs, agents)
     try:
@@ -91,9 +93,9 @@ def restore(
         _settle(agents)
         raise
     _settle(agents)
-    say(f"{cluster} is restored; the last transaction in it is {reached}")
+    print_progress(f"{cluster} is restored; the last transaction in it is {reached}")
     if "no-events" in states[first.member]["from"].split():
-        say("its events are disabled; ALTER EVENT … ENABLE starts one")
+        print_progress("its events are disabled; ALTER EVENT … ENABLE starts one")
     if unarchived:
         done = f"{cluster} is restored to the end of its archive"
         raise PartlyDoneError(done, [unarchived])
@@ -229,7 +231,7 @@ def _states(agents: Sequence[Agent]) -> dict[str, dict[str, str]]:
 
 def _swap(outputs: Outputs, agents: Sequence[Agent], first: Agent, uuid: str) -> None:
     """Stop all members and move their data aside. The database is down from here on."""
-    say("stopping every member")
+    print_progress("stopping every member")
     scale(_manager(outputs, agents).session, [agent.member for agent in agents], 0)
     try:
         _await_stopped(agents)

@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from operations.backup.agents import Agent, active_agent, ask_any, say
+from operations.backup.agents import Agent, active_agent, ask_any, print_progress
 from operations.backup.listing import moment, shown
 from operations.backup.moments import read_moment
 from operations.errors import OperationError
@@ -44,9 +44,9 @@ def search(
             found.append(Found(**{**match, "time": moment(match["time"]), "before": before}))
             on_result(found[-1])
         else:
-            say(line)
+            print_progress(line)
 
-    say("searching the archived binary log")
+    print_progress("searching the archived binary log")
     searcher = _searcher(agents)
     try:
         searcher.run("find", words, str(start), on_line=handle_line)

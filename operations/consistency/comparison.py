@@ -133,7 +133,8 @@ class Comparison:
         read_by = on_each(sessions, read)
         for index, table in enumerate(ordered):
             readings = {
-                name: got[index] if index < len(got) else _NOT_REACHED for name, got in read_by.items()
+                name: checksums[index] if index < len(checksums) else _NOT_REACHED
+                for name, checksums in read_by.items()
             }
             self._failures[table.name] += any(
                 reading.failure and reading != _NOT_REACHED for reading in readings.values()

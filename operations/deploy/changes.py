@@ -149,11 +149,11 @@ def _by_resource(steps: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, An
 
 
 def _changes(steps: Sequence[Mapping[str, Any]], prices: Mapping[str, str]) -> Iterator[Change]:
-    spoken_for = {_name(step) for step in steps if _kind(step).suffix}
-    spoken_for |= {str(_inputs(step).get("service")) for step in steps if _kind(step).suffix}
+    covered_names = {_name(step) for step in steps if _kind(step).suffix}
+    covered_names |= {str(_inputs(step).get("service")) for step in steps if _kind(step).suffix}
     for step in steps:
         kind, name, how = _kind(step), _name(step), step["op"]
-        if not kind.title or (kind.title == "service" and name in spoken_for):
+        if not kind.title or (kind.title == "service" and name in covered_names):
             continue
         if kind.title in _PARTS and how not in ("update", "replace"):
             continue

@@ -64,7 +64,7 @@ def _add(files: list[str], agent: "subprocess.Popen[bytes]") -> None:
     while not agent_answers(os.environ) and agent.poll() is None and time.monotonic() < deadline:
         time.sleep(0.02)
     # Without a terminal ssh-add would read the passphrase from stdin, which may carry a SQL script.
-    asking = {} if sys.stdin.isatty() else {"SSH_ASKPASS_REQUIRE": "force"}
-    if subprocess.run(["ssh-add", "-q", *files], env={**os.environ, **asking}, check=False).returncode != 0:
+    askpass = {} if sys.stdin.isatty() else {"SSH_ASKPASS_REQUIRE": "force"}
+    if subprocess.run(["ssh-add", "-q", *files], env={**os.environ, **askpass}, check=False).returncode != 0:
         message = f"the SSH key {', '.join(files)} was not unlocked; nothing was changed"
         raise ToolError(message, "run the command again, and enter the key's passphrase")

@@ -61,7 +61,7 @@ def members_of(outputs: Outputs, *, skip_silent: bool = False) -> Iterator[list[
                 members.append(Member(name=entry["name"], session=sessions.enter_context(link)))
             except SshError as exc:
                 if skip_silent:
-                    say(f"{entry['name']} is skipped, its server does not answer: {exc}")
+                    print_progress(f"{entry['name']} is skipped, its server does not answer: {exc}")
                     continue
                 message = f"the server of {entry['name']} does not answer, and nothing was touched: {exc}"
                 raise OperationError(message) from exc
@@ -99,6 +99,6 @@ def await_healthy(members: Sequence[Member]) -> bool:
     raise OperationError(message)
 
 
-def say(text: str) -> None:
+def print_progress(text: str) -> None:
     """Print one line of progress."""
     print(text, file=sys.stderr, flush=True)

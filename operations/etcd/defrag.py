@@ -7,7 +7,7 @@ alarm of a full database is no obstacle, since only a defragmentation clears it.
 from collections.abc import Sequence
 
 from operations.errors import OperationError
-from operations.etcd.cluster import Member, await_healthy, etcdctl_output, say
+from operations.etcd.cluster import Member, await_healthy, etcdctl_output, print_progress
 from providers.etcd.control import MemberStatus, parse_status
 
 _SECONDS = 600
@@ -22,7 +22,9 @@ def defragment(members: Sequence[Member]) -> None:
         etcdctl_output(member, "defrag", doing="defragmenting", seconds=_SECONDS)
         is_full = await_healthy(members)
         now = _status(member)
-        say(f"{member.name}: {before[member.name].db_bytes} bytes before, {now.db_bytes} bytes now")
+        print_progress(
+            f"{member.name}: {before[member.name].db_bytes} bytes before, {now.db_bytes} bytes now"
+        )
     if is_full:
         _disarm(members)
 
@@ -35,7 +37,7 @@ def _disarm(members: Sequence[Member]) -> None:
             " etcd.quotaMb allows; raise it, run `galera-swarm up`, and `galera-swarm etcd-defrag` again"
         )
         raise OperationError(message)
-    say("the alarm NOSPACE is cleared")
+    print_progress("the alarm NOSPACE is cleared")
 
 
 def _status(member: Member) -> MemberStatus:

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from operations.errors import OperationError
-from operations.etcd.cluster import VOLUME, Member, await_healthy, say
+from operations.etcd.cluster import VOLUME, Member, await_healthy, print_progress
 from operations.etcd.swap import UNPACKED, swap
 from operations.transfer import upload
 from providers.etcd.health import FULL
@@ -39,14 +39,16 @@ def restore(members: Sequence[Member], source: Path) -> None:
     finally:
         _remove_temporary_files(members)
     if await_healthy(members):
-        say(f"as when the snapshot was taken, {FULL}")
-    say(f"{len(members)} members run on {source.name}; the previous data is kept as {aside} in each volume")
+        print_progress(f"as when the snapshot was taken, {FULL}")
+    print_progress(
+        f"{len(members)} members run on {source.name}; the previous data is kept as {aside} in each volume"
+    )
 
 
 def _prepare(members: Sequence[Member], source: Path, image: str, urls: dict[str, str]) -> None:
     try:
         for member in members:
-            say(f"{member.name}: uploading {source.name}")
+            print_progress(f"{member.name}: uploading {source.name}")
             upload(member.session, source, f"{member.mountpoint()}/{_SNAPSHOT}")
         _unpack(members, image, urls)
     except (SshError, OperationError) as exc:
@@ -64,7 +66,7 @@ def _unpack(members: Sequence[Member], image: str, urls: dict[str, str]) -> None
     # A new token keeps members of the previous cluster from joining this one.
     token = f"restored-{int(time.time())}"
     for member in members:
-        say(f"{member.name}: unpacking")
+        print_progress(f"{member.name}: unpacking")
         command = [
             *("docker", "run", "--rm", "--network=none", f"--volume={VOLUME}:{INSIDE}", image),
             *("etcdutl", "snapshot", "restore", f"{INSIDE}/{_SNAPSHOT}", f"--data-dir={INSIDE}/{UNPACKED}"),
@@ -90,4 +92,4 @@ def _remove_temporary_files(members: Sequence[Member]) -> None:
             path = shlex.quote(member.mountpoint())
             member.session.run(f"cd {path} && rm -rf {_SNAPSHOT} {UNPACKED}", timeout_seconds=60.0)
         except SshError as exc:
-            say(f"{member.name}: {_SNAPSHOT} and {UNPACKED} may be left in its volume: {exc}")
+            print_progress(f"{member.name}: {_SNAPSHOT} and {UNPACKED} may be left in its volume: {exc}")

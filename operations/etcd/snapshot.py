@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from operations.errors import OperationError
-from operations.etcd.cluster import Member, etcdctl_output, say
+from operations.etcd.cluster import Member, etcdctl_output, print_progress
 from operations.transfer import download
 from providers.etcd import EtcdError
 from providers.etcd.control import etcdctl, in_container, member_status
@@ -60,7 +60,7 @@ def _take_stale(members: Sequence[Member], target: Path, reasons: dict[str, str]
         except (SshError, OperationError) as exc:
             reasons[member.name] = str(exc)
         else:
-            say(f"{member.name} has no quorum: the latest writes may be missing in {target}")
+            print_progress(f"{member.name} has no quorum: the latest writes may be missing in {target}")
             return True
     return False
 
@@ -88,4 +88,6 @@ def _take(member: Member, target: Path) -> None:
     finally:
         member.session.run(f"rm -f {shlex.quote(path)}*", timeout_seconds=60.0)
     size = target.stat().st_size
-    say(f"{target}: revision {status['revision']}, {status['totalKey']} keys, {size} bytes, of {member.name}")
+    print_progress(
+        f"{target}: revision {status['revision']}, {status['totalKey']} keys, {size} bytes, of {member.name}"
+    )

@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Sequence
 
 from operations.errors import OperationError
-from operations.etcd.cluster import Member, say
+from operations.etcd.cluster import Member, print_progress
 from operations.member_services import await_stopped, scale, scaling
 from providers.etcd.volume import DATA
 from providers.ssh import SshError
@@ -100,13 +100,13 @@ def _start(members: Sequence[Member], state: str) -> None:
         message = f"{remedy} ({exc})"
         raise OperationError(message) from exc
     except BaseException:
-        say(remedy)
+        print_progress(remedy)
         raise
 
 
 def _scale(members: Sequence[Member], replicas: int) -> None:
     """Scale all members' services through the first server, which is always a manager."""
-    say(f"{'starting' if replicas else 'stopping'} every member")
+    print_progress(f"{'starting' if replicas else 'stopping'} every member")
     scale(members[0].session, _names(members), replicas)
 
 

@@ -22,7 +22,7 @@ def show(members: Sequence[Member]) -> list[Evidence]:
     layout.show(table)
     for answer in seen:
         if answer.why:
-            say(f"{answer.member}: {answer.why}")
+            print_line(f"{answer.member}: {answer.why}")
     return seen
 
 
@@ -43,7 +43,7 @@ def must_agree(seen: Sequence[Evidence], again: Sequence[Evidence], member: str)
         raise OperationError(message)
 
 
-def say(text: str) -> None:
+def print_line(text: str) -> None:
     """Print one line, unbuffered."""
     layout.show(text)
 

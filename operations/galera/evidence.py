@@ -63,9 +63,9 @@ def parse_evidence(member: Member, answer: Answer) -> Evidence:
     if answer.failure or notes.get("member") != member.name:
         why = answer.failure or "its container's answer cannot be read"
         return Evidence(member=member.name, server=member.server, why=why)
-    phase, mute = notes.get("phase", ""), facts.get("mute")
+    phase, sql_error = notes.get("phase", ""), facts.get("mute")
     runs = phase in ("primary", "nonprimary")
-    if runs and mute is not None and not any(word in mute for word in _REFUSED):
+    if runs and sql_error is not None and not any(word in sql_error for word in _REFUSED):
         return Evidence(
             member=member.name,
             server=member.server,

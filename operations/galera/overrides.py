@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from client.members import failure_of, in_member, members_of
 from client.outputs import Outputs
 from operations.errors import OperationError
-from operations.galera.dialogue import Confirm, ask_again, must_agree, say, show
+from operations.galera.dialogue import Confirm, ask_again, must_agree, print_line, show
 from operations.galera.evidence import SCRIPTS, Evidence
 from operations.galera.verdict import objections, require_no_primary, unreachable_warnings
 from providers.ssh import connect
@@ -54,9 +54,9 @@ def apply_override(outputs: Outputs, judge: Judge, *, named: str, forced: str, c
     seen = show(members)
     override = judge(seen, named, forced)
     chosen = override.member.member
-    say(f"\n{chosen} would {override.effect}.")
+    print_line(f"\n{chosen} would {override.effect}.")
     for warning in override.warnings:
-        say(f"  - {warning}")
+        print_line(f"  - {warning}")
     again = ask_again(members, chosen, confirm)
     override = judge(again, chosen, forced)
     must_agree(seen, again, chosen)
@@ -69,9 +69,9 @@ def apply_override(outputs: Outputs, judge: Judge, *, named: str, forced: str, c
     if not ran.ok:
         message = f"{chosen} did not act on it: {failure_of(ran)}"
         raise OperationError(message)
-    say("")
+    print_line("")
     show(members)
-    say(f"\n{chosen} {ran.stdout.strip()}. `galera-swarm status` shows its progress.")
+    print_line(f"\n{chosen} {ran.stdout.strip()}. `galera-swarm status` shows its progress.")
 
 
 def discard(seen: Sequence[Evidence], named: str, forced: str) -> Override:

@@ -12,7 +12,7 @@ from getpass import getpass
 from client.members import Member, failure_of, in_member, members_of
 from client.outputs import Outputs
 from operations.errors import OperationError
-from operations.galera.dialogue import Confirm, ask_again, must_agree, say, show
+from operations.galera.dialogue import Confirm, ask_again, must_agree, print_line, show
 from operations.galera.evidence import SCRIPTS
 from operations.galera.verdict import judge
 from providers.ssh import connect
@@ -36,12 +36,12 @@ def promote(outputs: Outputs, *, named: str, forced: str, confirm: Confirm, pass
     seen = show(members)
     verdict = judge(seen, named=named, forced=forced)
     chosen = verdict.member
-    say(
+    print_line(
         f"\n{chosen.member} would become Primary at {chosen.position}, together with the members connected"
         " to it."
     )
     for warning in verdict.warnings:
-        say(f"  - {warning}")
+        print_line(f"  - {warning}")
     again = ask_again(members, chosen.member, confirm)
     judge(again, named=chosen.member, forced=forced)
     must_agree(seen, again, chosen.member)
@@ -49,9 +49,9 @@ def promote(outputs: Outputs, *, named: str, forced: str, confirm: Confirm, pass
     if why:
         message = f"{chosen.member} was not promoted: {why}"
         raise OperationError(message)
-    say("")
+    print_line("")
     show(members)
-    say(
+    print_line(
         f"\n{chosen.member} is Primary. Returning members rejoin automatically. For a server that is"
         " permanently lost, see docs/runbooks/servers.md."
     )

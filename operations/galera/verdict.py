@@ -120,10 +120,12 @@ def _uncertainties(chosen: Evidence, seen: Sequence[Evidence]) -> list[str]:
     found = unreachable_warnings(seen)
     found += [f"{state.member} cannot report its position" for state in seen if state.is_unusable]
     known = {state.member for state in seen}
-    strangers = [name for name in chosen.view if name not in known]
-    if strangers:
-        found.append(f"of its last Primary view {', '.join(strangers)} {_is(strangers)} not in this stack")
-    if not any(state.is_silent for state in seen) and not strangers:
+    unknown_members = [name for name in chosen.view if name not in known]
+    if unknown_members:
+        found.append(
+            f"of its last Primary view {', '.join(unknown_members)} {_is(unknown_members)} not in this stack"
+        )
+    if not any(state.is_silent for state in seen) and not unknown_members:
         found.append("all members answer: if the network is intact, they will merge within two minutes")
     return found
 

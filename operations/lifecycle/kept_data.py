@@ -56,12 +56,12 @@ def can_start_again(resources: Resources) -> bool:
         for resource in resources
         if resource.get("type") == _EXISTING and resource.get("outputs")
     ]
-    firsts = [
+    first_logins = [
         resource["outputs"]["ssh_of_members"][0]
         for resource in resources
         if resource.get("type") == _INITIAL_BOOTSTRAP
     ]
-    has_first = {server["ssh"]["hostKey"] for server in firsts} <= {
+    has_first = {server["ssh"]["hostKey"] for server in first_logins} <= {
         server["ssh"]["hostKey"] for server in servers
     }
     return has_first and all(all(server["record"]["order"]) for server in servers if "record" in server)

@@ -98,7 +98,7 @@ class Patching:
         return self._with_requested_reboot(server, updates)
 
     def _with_requested_reboot(self, server: Server, updates: Updates) -> Updates:
-        is_requested = self.reboot and not updates.reboot and server.owes_reboot()
+        is_requested = self.reboot and not updates.reboot and server.is_reboot_pending()
         return replace(updates, reboot=_ASKED) if is_requested else updates
 
     def _refuse_other_keys(self, plan: Mapping[str, Updates]) -> None:

@@ -67,7 +67,7 @@ class Server:
         is_recent = f'[ -n "$(find {_WANTED} -mmin -1440 -size +0 2>/dev/null)" ]'
         self._run(f'{_BOOT}; {is_recent} || echo "$boot" >{_WANTED}', "noting the reboot")
 
-    def owes_reboot(self) -> bool:
+    def is_reboot_pending(self) -> bool:
         """Return whether the server still runs the boot that `want_reboot` has recorded."""
         return bool(self._run(f'{_BOOT}; grep -sxF "$boot" {_WANTED} || true', "reading the boot id"))
 

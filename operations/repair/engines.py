@@ -50,7 +50,10 @@ def plan_restarts(stuck: Sequence[tuple[Host, str]], restarts: Restarts) -> Plan
     able, plan = _restartable(stuck, restarts, in_turn=True)
     if able:
         action = f"{_RESTARTS}, one server at a time, and under a running member only while all are Synced"
-        faults = {fault: [host for host, its in stuck if its == fault and host in able] for _, fault in stuck}
+        faults = {
+            fault: [host for host, host_fault in stuck if host_fault == fault and host in able]
+            for _, fault in stuck
+        }
         fault = "; ".join(f"{_names(servers)}: {fault}" for fault, servers in faults.items() if servers)
         plan.repairs.append(Repair(fault=fault, action=action, carry_out=lambda: _in_turn(able, restarts)))
     return plan

@@ -79,9 +79,11 @@ class Rejoin:
             raise ToolError(message, f"galera-swarm status --stack {self.stack.name}, and {RUNBOOK}")
 
         # A backup desyncs its member for a moment.
-        return Patience(RECOVERY_SECONDS).until(self._look, who=name, gives_up=refuse, passing=(SshError,))
+        return Patience(RECOVERY_SECONDS).until(
+            self._poll_survey, who=name, gives_up=refuse, passing=(SshError,)
+        )
 
-    def _look(self) -> Survey | NotYet:
+    def _poll_survey(self) -> Survey | NotYet:
         servers = hosts(self.outputs)
         with ThreadPoolExecutor() as pool:
             surveys = dict(zip(servers, pool.map(_survey, servers.values()), strict=True))

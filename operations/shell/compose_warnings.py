@@ -119,12 +119,12 @@ def _survey(stack: DeployedStack, manager: Host, servers: Sequence[str]) -> Swar
 
 def warnings(compose: Mapping[str, Any], remarks: str, swarm: Swarm) -> Iterator[str]:
     """compose, remarks: the output of `docker stack config`, with every value as text, and its stderr."""
-    meant_private = {port: address for address, port in _IGNORED_ADDRESS.findall(remarks)}
+    wanted_addresses = {port: address for address, port in _IGNORED_ADDRESS.findall(remarks)}
     for name, service in (compose.get("services") or {}).items():
         for text in (
             *_unplaced_volumes(service, compose.get("volumes") or {}, swarm),
             *_taken_names(name, service, compose.get("networks") or {}, swarm),
-            *_misleading_ports(service, meant_private, swarm),
+            *_misleading_ports(service, wanted_addresses, swarm),
             *_needs_of_ipvs(service, swarm),
         ):
             yield f"service {name}: {text}"
@@ -161,17 +161,17 @@ def _taken_names(
 
 
 def _misleading_ports(
-    service: Mapping[str, Any], meant_private: Mapping[str, str], swarm: Swarm
+    service: Mapping[str, Any], wanted_addresses: Mapping[str, str], swarm: Swarm
 ) -> Iterator[str]:
     for port in service.get("ports") or ():
         if not (number := port.get("published")):
             continue
         is_tcp = port.get("protocol", "tcp") == "tcp"
         is_closed = swarm.public_ports is not None and not (is_tcp and int(number) in swarm.public_ports)
-        if number in meant_private:
+        if number in wanted_addresses:
             reach = "the private network" if is_closed else "every address of the servers"
             yield (
-                f"a swarm cannot bind port {number} to {meant_private[number]}, so it answers on {reach}."
+                f"a swarm cannot bind port {number} to {wanted_addresses[number]}, so it answers on {reach}."
                 " Remove the port if only other containers need it."
             )
         elif is_closed:

@@ -129,9 +129,13 @@ def _sources(servers: list[Host], name: str) -> tuple[list[tuple[Host, str]], li
         return found, []
     with ThreadPoolExecutor(max_workers=len(servers)) as pool:
         answers = list(pool.map(_services_on, servers))
-    services = [there or set() for there in answers]
-    if found := [(host, name) for host, there in zip(servers, services, strict=True) if name in there]:
-        return found, [host.name for host, there in zip(servers, answers, strict=True) if there is None]
+    services = [on_server or set() for on_server in answers]
+    if found := [
+        (host, name) for host, on_server in zip(servers, services, strict=True) if name in on_server
+    ]:
+        return found, [
+            host.name for host, on_server in zip(servers, answers, strict=True) if on_server is None
+        ]
     known = sorted({member for host in servers for member in host.members}.union(*services))
     message = f"no reachable server has a container of {name}; there are logs of {', '.join(known)}"
     raise OperationError(message)

@@ -87,7 +87,7 @@ class FakeServer:
     def want_reboot(self) -> None:
         self.stack.wanted.setdefault(self.name, self.stack.boots[self.name])
 
-    def owes_reboot(self) -> bool:
+    def is_reboot_pending(self) -> bool:
         return self.stack.wanted.get(self.name) == self.stack.boots[self.name]
 
     def forget_reboot(self) -> None:
