@@ -72,8 +72,10 @@ def ask_costs(cloud: Mapping[str, Any] | str, outputs: Outputs) -> CostsNow | No
 
 def _guests(cloud: Mapping[str, Any], ids: list[int]) -> dict[int, Mapping[str, Any]]:
     known = from_config(cloud)
-    hurried = Credentials(username=known.username, api_key=known.api_key, timeout_seconds=PATIENCE_SECONDS)
-    api = connect(str(cloud["endpoint"]), hurried, "the stack's costs")
+    with_timeout = Credentials(
+        username=known.username, api_key=known.api_key, timeout_seconds=PATIENCE_SECONDS
+    )
+    api = connect(str(cloud["endpoint"]), with_timeout, "the stack's costs")
     wanted = {"id": {"operation": "in", "options": [{"name": "data", "value": ids}]}}
     found = api.call_once(
         "reading billing items",

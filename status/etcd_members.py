@@ -80,12 +80,12 @@ def etcd_table(outputs: Outputs, members: Sequence[EtcdNow]) -> Table:
 
 
 def _brief(outputs: Outputs, members: Sequence[EtcdNow]) -> str:
-    unwell = [member for member in members if member.health != "healthy"]
+    unhealthy = [member for member in members if member.health != "healthy"]
     states = [
-        f"{member.member}: {member.state if member.alarms == '-' else member.alarms}" for member in unwell
+        f"{member.member}: {member.state if member.alarms == '-' else member.alarms}" for member in unhealthy
     ]
     return "; ".join(
-        [f"{len(members) - len(unwell)} of {len(etcd_services(outputs))} members healthy", *states]
+        [f"{len(members) - len(unhealthy)} of {len(etcd_services(outputs))} members healthy", *states]
     )
 
 

@@ -184,7 +184,7 @@ def _ask_servers(outputs: Outputs, declared: Declared | None) -> StackNow:
 def _ask(host: Host, outputs: Outputs, declared: Declared | None) -> _Answer:
     hostname, members = host.name, host.members
     found = ((view, view.places(outputs)) for view in VIEWS)
-    places = {view: there[hostname] for view, there in found if hostname in there}
+    places = {view: by_server[hostname] for view, by_server in found if hostname in by_server}
     endpoints = tls_endpoints(outputs).get(hostname, ())
     unknown = _Answer(
         hostname=hostname,

@@ -16,7 +16,7 @@ from tools.terminal.fitting import Block
 from tools.terminal.layout import Part, Table
 
 #: The ranks at which these get room on a screen; those of the verdict lie between them.
-_MEMBERS, _UNWELL_SERVICES, _SERVICES, _WARNINGS = 2, 4, 5, 6
+_MEMBERS, _UNHEALTHY_SERVICES, _SERVICES, _WARNINGS = 2, 4, 5, 6
 _OK, _WARNING = Text("ok", "green"), Text("warning", "yellow")
 _DEGRADED, _FAILING = Text("degraded", "yellow"), Text("failing", "red")
 _Row = tuple[str, Text, str]
@@ -38,20 +38,20 @@ def _members(report: Report) -> Block:
 
 
 def _services(rows: Sequence[_Row]) -> Block:
-    whole, unwell = (
+    whole, unhealthy = (
         Table("SERVICE", "STATE", "DETAILS", wrapped="DETAILS", has_heading=False) for _ in range(2)
     )
     whole.rows += rows
-    unwell.rows += [row for row in rows if row[1] != _OK]
+    unhealthy.rows += [row for row in rows if row[1] != _OK]
     states = [
         f"{state}: {', '.join(name for name, its_state, _ in rows if its_state == state)}"
         for state in (_FAILING, _DEGRADED, _WARNING, _OK)
         if any(row[1] == state for row in rows)
     ]
     if any(row[1] == _OK for row in rows):
-        unwell.caption = states[-1]
-    forms: list[list[Part]] = [[whole], [unwell] if unwell.rows else [*states], [*states], []]
-    return Block(forms, [_SERVICES, _SERVICES, _UNWELL_SERVICES])
+        unhealthy.caption = states[-1]
+    forms: list[list[Part]] = [[whole], [unhealthy] if unhealthy.rows else [*states], [*states], []]
+    return Block(forms, [_SERVICES, _SERVICES, _UNHEALTHY_SERVICES])
 
 
 def _warnings(stack: str, warnings: Sequence[str]) -> Block:

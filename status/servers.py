@@ -19,7 +19,7 @@ def diagnosed(outputs: Outputs, now: StackNow) -> StackNow:
     managers = {
         name: seen for name, seen in diagnosis.surveys.items() if seen.local and seen.local.is_manager
     }
-    if managers and (diagnosis.faults() or not _looks_well(outputs, now)):
+    if managers and (diagnosis.faults() or not _seems_healthy(outputs, now)):
         with ThreadPoolExecutor(max_workers=len(managers)) as pool:
             listed = pool.map(_with_swarm, [hosts(outputs)[name] for name in managers], managers.values())
         diagnosis = Diagnosis(outputs, {**diagnosis.surveys, **dict(zip(managers, listed, strict=True))})
@@ -27,7 +27,7 @@ def diagnosed(outputs: Outputs, now: StackNow) -> StackNow:
     return replace(now, diagnosis=diagnosis, upkeep=(*warnings, *now.upkeep))
 
 
-def _looks_well(outputs: Outputs, now: StackNow) -> bool:
+def _seems_healthy(outputs: Outputs, now: StackNow) -> bool:
     nodes = {node["ID"]: node for node in now.nodes}
     for host in outputs["access"]["hosts"]:
         node = nodes.get(host.get("nodeId"), {})

@@ -36,9 +36,9 @@ def upkeep(sections: Mapping[str, Any], now: StackNow, today: date, outputs: Out
 
 def _docker(now: StackNow, config: StackConfig) -> Iterator[str]:
     versions = {str(node["Hostname"]): str(node.get("EngineVersion", "")) for node in now.nodes}
-    if forgetful := [name for name, version in versions.items() if docker_releases.loses_names(version)]:
+    if affected := [name for name, version in versions.items() if docker_releases.loses_names(version)]:
         yield (
-            f"Docker on {', '.join(forgetful)} can lose DNS names of containers after a network outage, until"
+            f"Docker on {', '.join(affected)} can lose DNS names of containers after a network outage, until"
             " they restart: upgrade it to 29.8 or newer (docs/how-to/upgrade-docker.md)"
         )
     if now.has_short_node_certificates:
