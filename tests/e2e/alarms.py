@@ -180,7 +180,7 @@ class Diary:
         for alert in alerts:
             self.courses[alert].healed = time.monotonic()
 
-    def look(self) -> dict[str, bool]:
+    def poll(self) -> dict[str, bool]:
         """Records the active alerts."""
         there, now = self.alarms.there(), time.monotonic()
         for alert, is_notified in there.items():
@@ -196,7 +196,7 @@ class Diary:
 
     def notified(self) -> set[str]:
         """Return the alerts that are being sent to receivers now."""
-        return {alert for alert, is_notified in self.look().items() if is_notified}
+        return {alert for alert, is_notified in self.poll().items() if is_notified}
 
     def await_came(self, *alerts: str, seconds: float = 180) -> None:
         """Waits until these alerts are active."""
@@ -209,7 +209,7 @@ class Diary:
     def _until(self, holds: Callable[[Course], bool], alerts: Iterable[str], seconds: float) -> None:
         start = time.monotonic()
         while True:
-            there = self.look()
+            there = self.poll()
             lacking = [
                 f"{alert} ({self.courses[alert]})" for alert in alerts if not holds(self.courses[alert])
             ]

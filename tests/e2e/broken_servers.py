@@ -12,10 +12,10 @@ class State:
     """here, on_peer: the commands that cause it, on the server and then on another manager.
 
     They may use its `$node` ID and its private `$address`.
-    says: a pattern for the errors of `status`. ends: the command that they must name.
+    error: a pattern for the errors of `status`. ends: the command that they must name.
     """
 
-    says: str
+    error: str
     ends: str
     here: str = ":"
     on_peer: str = ":"

@@ -87,8 +87,8 @@ class Cluster:
 
     def containers(self) -> dict[str, str]:
         """Return the container of each member, and since when it runs."""
-        look = "docker inspect --format '{{.Id}} {{.State.StartedAt}}' $(docker ps -q --filter %s)"
-        return {member.name: self.on(member, look % of_service(member)) for member in self.members}
+        command = "docker inspect --format '{{.Id}} {{.State.StartedAt}}' $(docker ps -q --filter %s)"
+        return {member.name: self.on(member, command % of_service(member)) for member in self.members}
 
     def synced(self) -> bool:
         return synced(self.endpoints, self.password)
@@ -143,9 +143,9 @@ class Cluster:
 
     def await_managers(self) -> float:
         """Wait until the swarm has a leader, which is elected some time after its managers reconnect."""
-        look = "docker node ls >/dev/null 2>&1 && echo yes || true"
+        command = "docker node ls >/dev/null 2>&1 && echo yes || true"
         return await_condition(
-            "the swarm's leader", lambda: bool(self.on(self.members[0], look)), timeout=180
+            "the swarm's leader", lambda: bool(self.on(self.members[0], command)), timeout=180
         )
 
     def await_recovered(self, timeout: float = PATIENCE_SECONDS) -> float:
@@ -163,7 +163,7 @@ class Cluster:
         counts it as running all along, so this asks for the tasks' desired state.
         """
         self.await_managers()
-        look = (
+        command = (
             "docker node ls --format 'node {{.Status}}'; docker service ls --format 'wanted {{.Replicas}}';"
             " docker service ps $(docker service ls -q) --filter desired-state=running"
             " --format 'task {{.CurrentState}}' || true"
@@ -171,7 +171,7 @@ class Cluster:
         states: list[str] = []
 
         def is_whole() -> bool:
-            states[:] = self.on(self.members[0], look).splitlines()
+            states[:] = self.on(self.members[0], command).splitlines()
             return _is_whole(states)
 
         try:

@@ -45,7 +45,7 @@ def cause(site: Site, state: State) -> None:
         print(errors)
         command = f"`galera-swarm {state.ends.format(victim.name)}`"
         return any(
-            re.search(state.says, message) and command in message
+            re.search(state.error, message) and command in message
             for kind in errors.values()
             for message in kind
         )

@@ -153,8 +153,8 @@ def test_a_whole_drill(site: Site) -> None:
 
 def test_ctrl_c_during_the_restore_stops_the_agents_job(site: Site) -> None:
     def is_restoring() -> bool:
-        look = "grep -lsa '[r]un.extract-' /proc/[0-9]*/cmdline || true"
-        return any(site.cluster.on(member, look) for member in site.cluster.members)
+        command = "grep -lsa '[r]un.extract-' /proc/[0-9]*/cmdline || true"
+        return any(site.cluster.on(member, command) for member in site.cluster.members)
 
     def interrupt() -> None:
         await_condition("the restore", is_restoring, timeout=400)

@@ -156,12 +156,12 @@ def test_monitoring_sees_members_servers_load_balancers_and_backups(outputs: dic
         found = prometheus.ask("query", query="sum by (job) (up)")["result"]
         return {sample["metric"]["job"]: int(sample["value"][1]) for sample in found}
 
-    def sees_everything() -> bool:
+    def scrapes_everything() -> bool:
         seen = answering(), prometheus.of("mysql_global_status_wsrep_cluster_size")
         print(seen)
         return seen == (expected, dict.fromkeys(MEMBERS, 3))
 
-    await_condition("metrics of every target", sees_everything, 300, every=5)
+    await_condition("metrics of every target", scrapes_everything, 300, every=5)
     await_condition(
         "the backup's metric", lambda: bool(prometheus.of("galera_swarm_backup_time_seconds")), 120
     )

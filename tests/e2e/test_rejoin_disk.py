@@ -71,11 +71,13 @@ def bash(server: str, script: str) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.parametrize(
-    ("damage", "says"), [(UNMOUNT, "is not mounted"), (f"mount -o remount,ro {DISK}", "is read-only")]
+    ("damage", "message"), [(UNMOUNT, "is not mounted"), (f"mount -o remount,ro {DISK}", "is read-only")]
 )
-def test_a_disk_that_mounts_keeps_its_data_whatever_the_options(server: str, damage: str, says: str) -> None:
+def test_a_disk_that_mounts_keeps_its_data_whatever_the_options(
+    server: str, damage: str, message: str
+) -> None:
     docker("exec", server, "sh", "-c", PREPARE + damage)
-    assert f"disk={says}" in bash(server, (ROOT / "components/host/shell/survey.sh").read_text()).stdout
+    assert f"disk={message}" in bash(server, (ROOT / "components/host/shell/survey.sh").read_text()).stdout
     done = bash(server, reset_script(NAME, DATA, stores=True, disk=True))
     assert done.returncode == 0, done.stderr
     assert bash(server, f"ls {DATA}").stdout.split() == ["backups", "lost+found", "volumes"]

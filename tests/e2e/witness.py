@@ -54,7 +54,7 @@ def witnessed(cluster: Cluster, endpoints: list[Endpoint] | None = None) -> Iter
 class Watch:
     """The most members that two consecutive polls found down at the same time."""
 
-    looks: int = 0
+    polls: int = 0
     most_away: int = 0
     states: dict[str, str | None] = field(default_factory=dict)
     """Each member's state when the most were down; None for no answer."""
@@ -66,7 +66,7 @@ class Watch:
         away = {name for name, state in states.items() if state not in {"Synced", "Donor/Desynced"}}
         if (count := len(away & self._away)) > self.most_away:
             self.most_away, self.states = count, states
-        self.looks, self._away = self.looks + 1, away
+        self.polls, self._away = self.polls + 1, away
 
 
 @contextmanager
@@ -77,7 +77,7 @@ def watched(ledger: Ledger) -> Iterator[Watch]:
     """
     watch, ended = Watch(), threading.Event()
 
-    def look() -> None:
+    def poll() -> None:
         with ThreadPoolExecutor(len(ledger.endpoints)) as askers:
             while not ended.wait(0.2):
                 answers = askers.map(ledger.status, ledger.endpoints)
@@ -87,13 +87,13 @@ def watched(ledger: Ledger) -> Iterator[Watch]:
                 }
                 watch.record(states)
 
-    def looking() -> None:
+    def keep_polling() -> None:
         try:
-            look()
+            poll()
         except Exception as exc:  # noqa: BLE001 - passed to the test, which runs in another thread
             watch.failure = exc
 
-    watcher = threading.Thread(target=looking)
+    watcher = threading.Thread(target=keep_polling)
     watcher.start()
     try:
         yield watch
@@ -102,7 +102,7 @@ def watched(ledger: Ledger) -> Iterator[Watch]:
         watcher.join()
     if watch.failure is not None:
         raise watch.failure
-    assert watch.looks > 10, "the members were hardly looked at"
+    assert watch.polls > 10, "the members were hardly looked at"
 
 
 def sizes_seen_during_up(stack: Stack, cluster: Cluster) -> set[str]:

@@ -54,22 +54,22 @@ def guests(**cloud: Any) -> VirtualGuestProvider:
     return configured(QuickGuests, **cloud)
 
 
-class FakeHurriedClock(SystemClock):
+class FakeFastClock(SystemClock):
     """A clock on which a minute lasts a tenth of a second."""
 
     def monotonic(self) -> float:
         return super().monotonic() * 600
 
 
-class HurriedGuests(VirtualGuestProvider):
+class ShortDeadlineGuests(VirtualGuestProvider):
     """The guest provider with deadlines that expire quickly."""
 
     def connect(self, props: Mapping[str, Any], subject: str) -> Api:
-        return connect(str(props["endpoint"]), from_config(self._cloud), subject, FakeHurriedClock())
+        return connect(str(props["endpoint"]), from_config(self._cloud), subject, FakeFastClock())
 
 
-def hurried_guests() -> HurriedGuests:
-    return configured(HurriedGuests, orderDoubtSeconds=3600)
+def short_deadline_guests() -> ShortDeadlineGuests:
+    return configured(ShortDeadlineGuests, orderDoubtSeconds=3600)
 
 
 def while_waiting(monkeypatch: pytest.MonkeyPatch, action: Callable[[], object], *, after: float = 0) -> None:

@@ -18,7 +18,7 @@ from tests.contract.softlayer.harness import (
     assert_one_order_one_guest,
     guest_props,
     guests,
-    hurried_guests,
+    short_deadline_guests,
     while_waiting,
 )
 
@@ -227,7 +227,7 @@ def test_progress_is_shown_while_it_takes_time(
 ) -> None:
     cloud.fault(method="placeOrder", kind="provision-hold")
     while_waiting(monkeypatch, lambda: cloud.control("POST", "release"), after=INTERVAL_SECONDS)
-    hurried_guests().create(guest_props(cloud, provision_timeout_minutes=600))
+    short_deadline_guests().create(guest_props(cloud, provision_timeout_minutes=600))
     assert "guest db-1.example.com: being provisioned, waiting for '" in capsys.readouterr().err
 
 
@@ -237,7 +237,7 @@ def test_a_stuck_transaction_is_named_and_the_guest_is_kept(
     cloud.fault(method="placeOrder", kind="provision-hold")
     props = guest_props(cloud)
     with pytest.raises(TransactionTimeoutError, match=r"waits for '.*transaction \d+.*galera-swarm up"):
-        hurried_guests().create({**props, "provision_timeout_minutes": 1})
+        short_deadline_guests().create({**props, "provision_timeout_minutes": 1})
     cloud.control("POST", "release")
     created = guests().create(props)
     assert_one_order_one_guest(cloud)
@@ -250,7 +250,7 @@ def test_a_guest_can_be_cancelled_while_it_is_being_provisioned(
     cloud.fault(method="placeOrder", kind="provision-hold")
     provider, props = guests(), guest_props(cloud)
     with pytest.raises(TransactionTimeoutError):
-        hurried_guests().create({**props, "provision_timeout_minutes": 1})
+        short_deadline_guests().create({**props, "provision_timeout_minutes": 1})
     guest_id = str(cloud.control("GET", "guests")[0]["id"])
     while_waiting(monkeypatch, lambda: cloud.control("POST", "release"))
     provider.delete(guest_id, props)

@@ -90,15 +90,15 @@ class Followers:
                     found.append(AgentReport(server=str(n), **values))
         return holders_report(found)
 
-    def awaited(self, state: str, *, saying: str = "", not_on: int = 0) -> AgentReport:
+    def awaited(self, state: str, *, containing: str = "", not_on: int = 0) -> AgentReport:
         """Return the holder's report, once it is in that state."""
         deadline = time.monotonic() + 180
         while True:
             report = self.report()
             is_placed = report.server not in ("", str(not_on))
-            if report.state == state and is_placed and saying in " ".join(report.problems):
+            if report.state == state and is_placed and containing in " ".join(report.problems):
                 return report
-            assert time.monotonic() < deadline, f"not {state} {saying}: {report}"
+            assert time.monotonic() < deadline, f"not {state} {containing}: {report}"
             time.sleep(0.7)
 
     def run(self, *arguments: str) -> tuple[int, str]:

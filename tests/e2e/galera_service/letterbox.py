@@ -17,7 +17,7 @@ MAIL_PORT, POST_PORT = 5587, 8000
 USER, PASSWORD = "galera", "a-word-at-the-mail-server"
 
 
-def say(**message: object) -> None:
+def print_json(**message: object) -> None:
     """Prints one line, unbuffered."""
     print(json.dumps(message), flush=True)
 
@@ -30,7 +30,7 @@ class Mails:
         content = envelope.content if isinstance(envelope.content, bytes) else b""
         mail = email.message_from_bytes(content, policy=email.policy.default)
         text = mail.get_body(("plain",))  # type: ignore[attr-defined]
-        say(
+        print_json(
             subject=str(mail["Subject"]),
             text=text.get_content() if text else "",
             parts=[part.get_content_type() for part in mail.walk()],
@@ -46,7 +46,7 @@ class Posts(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         """Prints path and content."""
         content = self.rfile.read(int(self.headers["Content-Length"]))
-        say(path=self.path, post=json.loads(content))
+        print_json(path=self.path, post=json.loads(content))
         self.send_response(200)
         self.end_headers()
 

@@ -276,11 +276,11 @@ class Members:
     def parked(self, n: int, *texts: str, seconds: float = LIMIT_SECONDS) -> str:
         """Waits until the member reports that it is parked, with these texts."""
 
-        def says() -> bool:
+        def has_reported() -> bool:
             lines = [line for line in self.evidence(n).splitlines() if ": parked for " in line]
             return bool(lines) and all(text in lines[-1] for text in texts)
 
-        eventually(f"galera-{n} parked, saying {texts}", says, seconds)
+        eventually(f"galera-{n} parked, saying {texts}", has_reported, seconds)
         return self.evidence(n)
 
     def uuid(self, n: int) -> str:
@@ -340,5 +340,5 @@ class Ledger:
             assert wanted <= have, f"galera-{n} lost {len(wanted - have)} of {len(wanted)} acknowledged rows"
 
 
-def found_again(members: Members) -> None:
+def reconnect_first_member(members: Members) -> None:
     docker("network", "connect", "--alias", f"{members.prefix}-peers", members.prefix, members.name(1))

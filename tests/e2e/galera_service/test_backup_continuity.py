@@ -209,7 +209,7 @@ def test_a_gap_that_no_member_can_fill_is_reported_and_not_crossed(agents: Agent
         last = agents.backups(1)[0].id
         agents.archived()
         assert (agents.backups(1)[0].id, agents.backups(1)[0].gap) == (last, "")
-        assert {"ArchiveHasGap", "BackupCopyStale"}.isdisjoint(diary.look())
+        assert {"ArchiveHasGap", "BackupCopyStale"}.isdisjoint(diary.poll())
         members.sql(1, f"REPLACE INTO {NOTEBOOK} VALUES ('job', 'hangs/1', UNIX_TIMESTAMP() + 3600, '')")
         diary.caused("a lone member takes a write with sql_log_bin=0", "ArchiveHasGap")
         run(members, "SET sql_log_bin = 0", INSERT)

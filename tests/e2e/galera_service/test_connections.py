@@ -161,7 +161,7 @@ def test_an_alert_comes_and_the_replication_agent_copies(
             diary.caused("clients hold every connection", "ConnectionsRunningOut")
             with exhausted(standby.members, 1):
                 diary.await_came("ConnectionsRunningOut")
-                assert "MemberDown" not in diary.look()
+                assert "MemberDown" not in diary.poll()
             diary.healed("ConnectionsRunningOut")
             diary.await_gone("ConnectionsRunningOut")
         finally:

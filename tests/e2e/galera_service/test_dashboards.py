@@ -83,9 +83,9 @@ def test_the_dashboards_have_something_to_show(watching: Watching) -> None:
 def test_grafana_gets_metrics_and_dashboards(watching: Watching) -> None:
     """Uses a fake Grafana, which reads its provisioning files as Grafana's documentation describes."""
     watching.start_grafana(Monitoring().grafana_image)
-    eventually("the data source", lambda: "Prometheus answers with" in watching.grafana_says(PASSWORD))
+    eventually("the data source", lambda: "Prometheus answers with" in watching.grafana_page(PASSWORD))
     boards = {json.loads(file.read_text())["title"] for file in DASHBOARDS.iterdir()}
-    assert boards <= set(watching.grafana_says(PASSWORD).splitlines())
+    assert boards <= set(watching.grafana_page(PASSWORD).splitlines())
     watching.restart_grafana("another word")
-    eventually("the new password", lambda: "fake Grafana" in watching.grafana_says("another word"))
-    assert not watching.grafana_says(PASSWORD)
+    eventually("the new password", lambda: "fake Grafana" in watching.grafana_page("another word"))
+    assert not watching.grafana_page(PASSWORD)

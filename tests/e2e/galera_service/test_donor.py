@@ -27,22 +27,22 @@ class Donors:
     members: Members
     numbers: tuple[int, ...]
     all_at_once: int = 0
-    looks: int = 0
+    polls: int = 0
     latest: dict[int, str] = field(default_factory=dict)
 
     @contextmanager
     def watched(self) -> Iterator["Donors"]:
         over = threading.Event()
 
-        def look() -> None:
+        def poll() -> None:
             while not over.wait(0.2):
                 self.latest = {
                     n: self.members.status(n).get("wsrep_local_state_comment", "") for n in self.numbers
                 }
-                self.looks += 1
+                self.polls += 1
                 self.all_at_once += all(state.startswith("Donor") for state in self.latest.values())
 
-        watcher = threading.Thread(target=look)
+        watcher = threading.Thread(target=poll)
         watcher.start()
         try:
             yield self
@@ -132,7 +132,7 @@ def test_twenty_joiners_that_end_in_the_middle(slow: Members) -> None:
         slow.start(3)
         slow.synced(1, 2, 3)
     assert not donors.all_at_once
-    assert donors.looks > 20
+    assert donors.polls > 20
 
 
 #: A session that holds the lock until it is signalled.
@@ -167,14 +167,14 @@ def test_a_transfer_that_is_cancelled_while_no_member_has_a_quorum(slow: Members
     eventually("an SST", lambda: "Waiting for SST streaming" in slow.log(3))
     before = slow.log(1) + slow.log(2)
 
-    def donor_says(text: str) -> bool:
+    def donor_has_logged(text: str) -> bool:
         return (slow.log(1) + slow.log(2)).count(text) > before.count(text)
 
     with cut_off(slow.name(3), "-p tcp --dport 4444"):
         with cut_off(slow.name(2)), cut_off(slow.name(3)):
-            eventually("the cancellation", lambda: donor_says("sst sent called when not SST donor"))
+            eventually("the cancellation", lambda: donor_has_logged("sst sent called when not SST donor"))
         eventually("the joiner's return", lambda: "Restored state OPEN -> JOINER" in slow.log(3))
-        eventually("the donor's restart", lambda: donor_says("still a donor although it has no joiner"))
+        eventually("the donor's restart", lambda: donor_has_logged("still a donor although it has no joiner"))
     slow.synced(1, 2, 3, seconds=300)
     writes_pass(slow)
 

@@ -172,8 +172,8 @@ def test_tables_that_differ_are_named_and_can_be_converted(members: Members) -> 
     members.sql(1, "INSERT INTO shop.`l'og` VALUES (1, 1), (2, 2)")
     tables = [members.inside(n, "/opt/galera-swarm/tables") for n in (1, 2, 3)]
     assert sorted(tables) == ["", "", "engine\t1\tshop.l'og\tMyISAM\nkey\t1\tjobs.run\t-"]
-    hurried = "sed 's/_time = 5 /_time = 0.00001 /' /opt/galera-swarm/tables | bash"
-    assert any("late\t0" in members.inside(n, hurried) for n in (1, 2, 3))
+    without_delay = "sed 's/_time = 5 /_time = 0.00001 /' /opt/galera-swarm/tables | bash"
+    assert any("late\t0" in members.inside(n, without_delay) for n in (1, 2, 3))
     assert members.sql(2, "SELECT COUNT(*) FROM shop.`l'og`") == ((0,),)
     for statement in (
         "CREATE TABLE shop.log_new LIKE shop.`l'og`",

@@ -8,7 +8,14 @@ import urllib.request
 import pytest
 
 from operations.galera.evidence import SCRIPTS
-from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually, found_again
+from tests.e2e.galera_service.members import (
+    NOTES,
+    Ledger,
+    Members,
+    docker,
+    eventually,
+    reconnect_first_member,
+)
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -108,7 +115,7 @@ def torn(members: Members) -> Members:
 def test_a_component_left_behind_with_nothing_to_lose_joins(torn: Members) -> None:
     members = torn
     members.root_client(1, "INSERT INTO app.t VALUES (1)")
-    found_again(members)
+    reconnect_first_member(members)
     members.synced(1, 2, 3)
     for n in (1, 2, 3):
         assert members.sql(n, "SELECT i FROM app.t") == ((1,),)
@@ -118,7 +125,7 @@ def test_a_component_left_behind_parks_with_what_only_it_holds(torn: Members) ->
     members = torn
     members.root_client(1, "INSERT INTO app.t VALUES (1)")
     members.sql(2, "INSERT INTO app.t VALUES (2)")
-    found_again(members)
+    reconnect_first_member(members)
     for n in (2, 3):
         members.parked(n, "[v1 diverged]")
     members.synced(1, size=1)

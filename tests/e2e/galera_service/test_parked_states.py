@@ -14,7 +14,7 @@ from tests.e2e.galera_service.disk_states import (
     override,
     with_table,
 )
-from tests.e2e.galera_service.members import NOTES, Members, docker, eventually, found_again
+from tests.e2e.galera_service.members import NOTES, Members, docker, eventually, reconnect_first_member
 from tests.e2e.galera_service.script_versions import released
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
@@ -73,7 +73,7 @@ def test_both_sides_are_primary_after_a_bootstrap_by_hand(lasting: Members) -> N
         eventually("the peer is forgotten", lambda n=n: lasting.log(n).count(" cleaning up ") > forgotten[n])
     lasting.root_client(1, "INSERT INTO d.t VALUES (5000), (5001)")
     add_five_rows(lasting, 2)
-    found_again(lasting)
+    reconnect_first_member(lasting)
     lasting.start(3)
     lasting.parked(3, "[v1 split-brain]")
 

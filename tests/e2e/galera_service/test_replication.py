@@ -44,7 +44,7 @@ def equal(target: Followers) -> None:
 def test_an_unfit_source_is_refused_and_copied_once_corrected(target: Followers, source: Source) -> None:
     source.sql("CREATE TABLE shop.old (n INT) ENGINE = MyISAM")
     target.start(source.login, *ALL, databases=["shop"])
-    target.awaited("refused", saying="shop.old")
+    target.awaited("refused", containing="shop.old")
     assert target.members.sql(1, "SELECT @@read_only") == ((0,),)
 
     with Shop(Shop.at(source.address)) as shop:
@@ -178,7 +178,7 @@ def test_a_difference_is_found_and_stops_replication_until_it_is_repaired(
         status, output = target.run("compare")
         assert (status, "`orders` has" in output) == (2, True)
         source.sql("INSERT INTO shop.orders VALUES ('planted')", "UPDATE shop.counter SET n = n + 1")
-        target.awaited("error", saying="Duplicate entry 'planted'")
+        target.awaited("error", containing="Duplicate entry 'planted'")
         assert target.run("cutover")[0] == 1
         privileged.rows("DELETE FROM shop.orders WHERE id = 'planted'")
     equal(target)

@@ -75,7 +75,7 @@ def stopped(target: Followers, cause: str) -> str:
     """Return the message, once the stop is stored."""
     stored = "SELECT value FROM mysql.galera_swarm_replication WHERE name = 'stopped'"
     eventually("it has stopped permanently", lambda: target.members.sql(1, stored) != (("null",),))
-    return target.awaited("error", saying=cause).problems[0]
+    return target.awaited("error", containing=cause).problems[0]
 
 
 def test_other_settings_are_named_with_their_lines(target: Followers, source: Source) -> None:

@@ -60,7 +60,7 @@ def test_a_table_is_copied_again_after_ddl_in_another_time_zone(target: Follower
             "ALTER TABLE shop.booking MODIFY starts TIMESTAMP NULL",
             "INSERT INTO shop.booking VALUES (2, NOW())",
         )
-        target.awaited("error", saying="recopy --table shop.booking`")
+        target.awaited("error", containing="recopy --table shop.booking`")
         assert target.run("recopy", "--table=shop.booking")[0] == 0
         equal(target)
     shop.verify(target.login(*ALL))

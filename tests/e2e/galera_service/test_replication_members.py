@@ -61,7 +61,7 @@ def test_no_transaction_is_lost_or_repeated(primary: Followers, standby: Followe
 def test_recopy_on_the_primary_deletes_nothing(primary: Followers, standby: Followers) -> None:
     primary.start(standby.login(1), 1)
     docker("network", "connect", standby.members.prefix, primary.name(1))
-    refusal = " ".join(primary.awaited("refused", saying="is a read-only standby").problems)
+    refusal = " ".join(primary.awaited("refused", containing="is a read-only standby").problems)
     status, output = primary.run("recopy")
     primary.stop(1)
     assert ("galera-swarm recopy" in refusal, status, "only current copy" in output) == (False, 1, True)

@@ -224,13 +224,13 @@ def lagging(members: Members, n: int) -> Callable[[], float]:
     began: dict[str, float] = {}
     longest, over = [0.0], threading.Event()
 
-    def look() -> None:
+    def poll() -> None:
         while not over.wait(0.5):
             if (status := members.status(n)).get("wsrep_flow_control_requested") == "true":
                 now = time.monotonic()
                 longest.append(now - began.setdefault(status["wsrep_last_committed"], now))
 
-    threading.Thread(target=look, daemon=True).start()
+    threading.Thread(target=poll, daemon=True).start()
     return lambda: over.set() or max(longest)  # type: ignore[func-returns-value]
 
 

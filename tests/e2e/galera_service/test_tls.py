@@ -92,7 +92,9 @@ printf 'ssl\\n' >>/tmp/agent.cnf
     -NBe "SHOW SESSION STATUS LIKE 'Ssl_cipher'"
 """
 #: The way in which a member polls its own server.
-OWN_LOOK = "mariadb --defaults-file=/dev/shm/galera-swarm/monitor.cnf -NBe \"SHOW STATUS LIKE 'Ssl_cipher'\""
+LOCAL_TLS_QUERY = (
+    "mariadb --defaults-file=/dev/shm/galera-swarm/monitor.cnf -NBe \"SHOW STATUS LIKE 'Ssl_cipher'\""
+)
 
 
 @pytest.mark.parametrize(
@@ -122,7 +124,7 @@ def test_clients_without_tls_are_refused_for_as_long_as_that_is_wanted(
         with sql(OnServer(members.address(1)), 3306, members.password) as connection:
             assert values(connection, "SHOW STATUS LIKE 'wsrep_ready'") == {"wsrep_ready": "ON"}
         assert members.inside(1, AGENT).startswith("Ssl_cipher")
-        assert members.inside(1, OWN_LOOK).split() == ["Ssl_cipher"], "let in, and without a handshake"
+        assert members.inside(1, LOCAL_TLS_QUERY).split() == ["Ssl_cipher"], "let in, and without a handshake"
         assert "wsrep_ready" in members.root_client(1, "SHOW STATUS LIKE 'wsrep_ready'")
 
     members.start(1, permit="permit-1")
@@ -148,7 +150,7 @@ def test_clients_without_tls_are_refused_for_as_long_as_that_is_wanted(
     eventually("they are served again", lambda: not refused())
 
 
-def says(members: Members, n: int, words: str) -> bool:
+def has_logged(members: Members, n: int, words: str) -> bool:
     return words in members.evidence(n)
 
 
@@ -209,7 +211,7 @@ def test_replication_and_transfers_change_over_and_back_while_clients_write(
             if mode == "required":  # later joiners use the new certificate
                 ours.lay("members.pem", days=200)
                 for n in (1, 2, 3):
-                    taken_up = functools.partial(says, members, n, "certificates: members.pem")
+                    taken_up = functools.partial(has_logged, members, n, "certificates: members.pem")
                     eventually("it is taken up", taken_up)
         print(f"{image}: {ledger.longest_gap(began):.1f} s without a write at most")
     ledger.verify(1, 2, 3)

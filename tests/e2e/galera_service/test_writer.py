@@ -183,7 +183,7 @@ def fill(held: contextlib.ExitStack, endpoint: Endpoint) -> None:
         held.enter_context(contextlib.closing(connect(endpoint, "a-word", user="visitor")))
 
 
-def look_of(members: Members, number: int) -> int:
+def polling_session(members: Members, number: int) -> int:
     """Return the newest session in which a member polls its own server; 0 if there is none."""
     asked = (
         "SELECT IFNULL(MAX(id), 0) FROM information_schema.processlist WHERE user = 'galera_swarm_monitor'"
@@ -198,7 +198,7 @@ def test_a_members_poller_reconnects_without_a_new_client(balancers: Balancers) 
 
     def one_client_had_several() -> bool:
         client = members.inside(number, "grep -las '[u]nbuffered' /proc/[0-9]*/cmdline | head -n 1")
-        session = look_of(members, number)
+        session = polling_session(members, number)
         if client and session:
             sessions.setdefault(client, set()).add(session)
         return len(sessions.get(client, ())) > 2  # the client may have changed between the two questions
@@ -218,8 +218,8 @@ def test_a_member_full_of_clients_refuses_the_next_and_keeps_those_it_has(balanc
         with pytest.raises(pymysql.err.OperationalError, match="Too many connections"):
             fill(held, endpoint)
         # By then the member's own poller has had to reconnect.
-        before = look_of(members, number)
-        eventually("another look", lambda: look_of(members, number) > before)
+        before = polling_session(members, number)
+        eventually("another look", lambda: polling_session(members, number) > before)
         balancers.await_checks(number, "yes ")
         with kept.cursor() as cursor:
             cursor.execute("SELECT @@wsrep_node_name")

@@ -230,7 +230,7 @@ class Watching:
         """Return what Prometheus answers."""
         return Figures(url=self._page("prometheus", config.PAGE_PORT), password=PASSWORD)
 
-    def grafana_says(self, password: str) -> str:
+    def grafana_page(self, password: str) -> str:
         """Return its page; nothing while it does not answer, or refuses the password."""
         try:
             return Figures(url=self._page("grafana", grafana.PORT), password=password).read("")

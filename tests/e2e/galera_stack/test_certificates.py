@@ -25,7 +25,7 @@ def cluster(stack: Stack) -> Cluster:
 
 
 def test_the_client_of_the_readme_verifies(stack: Stack, cluster: Cluster, tmp_path: Path) -> None:
-    def says(authority: str) -> str:
+    def client_output(authority: str) -> str:
         (tmp_path / "authority.pem").write_text(authority)
         first = cluster.endpoints[0]
         done = subprocess.run(
@@ -50,8 +50,8 @@ def test_the_client_of_the_readme_verifies(stack: Stack, cluster: Cluster, tmp_p
 
     quoted = cluster.password.replace("\\", "\\\\").replace('"', '\\"')
     (tmp_path / "login.cnf").write_text(f'[client]\npassword="{quoted}"\n')
-    assert "TLSv1.3" in says(stack.outputs()["databaseAuthority"])
-    assert "ERROR 2026" in says(Authority(tmp_path).certificate)
+    assert "TLSv1.3" in client_output(stack.outputs()["databaseAuthority"])
+    assert "ERROR 2026" in client_output(Authority(tmp_path).certificate)
 
 
 @pytest.mark.long

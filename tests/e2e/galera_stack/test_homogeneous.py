@@ -43,7 +43,7 @@ def cluster(stack: Stack) -> Cluster:
     return found
 
 
-def says(cluster: Cluster, member: Member, words: str) -> bool:
+def has_logged(cluster: Cluster, member: Member, words: str) -> bool:
     return words in cluster.evidence(member, 30)
 
 
@@ -120,7 +120,7 @@ def test_certificates_of_equal_members_have_expired(
     """etcd refuses them, so none of them may bootstrap."""
     all_ended(stack, cluster, tmp_path, *ended)
     for member in cluster.members:
-        refusal = functools.partial(says, cluster, member, "etcd does not answer")
+        refusal = functools.partial(has_logged, cluster, member, "etcd does not answer")
         await_condition(f"the refusal of {member.name}", refusal, timeout=120)
     stack.up(timeout=1800)
     assert cluster.synced()
@@ -161,7 +161,7 @@ def test_two_wiped_volumes_and_a_missing_member_cause_no_new_cluster(cluster: Cl
                 cluster.wipe(member)
             cluster.start(*others)
             for member in others:
-                refusal = functools.partial(says, cluster, member, "[v1 no-data]")
+                refusal = functools.partial(has_logged, cluster, member, "[v1 no-data]")
                 await_condition(f"the refusal of {member.name}", refusal, timeout=120)
                 assert not cluster.has_data(member)
         cluster.await_synced(PATIENCE)
@@ -177,7 +177,7 @@ def test_without_etcd_members_join_and_none_bootstraps(cluster: Cluster) -> None
             cluster.await_synced(PATIENCE)  # a Primary is joined all the same
             cluster.kill(*cluster.members)
             for member in cluster.members:
-                refusal = functools.partial(says, cluster, member, "etcd does not answer")
+                refusal = functools.partial(has_logged, cluster, member, "etcd does not answer")
                 await_condition(f"the refusal of {member.name}", refusal, timeout=120)
             assert not any(cluster.status(member).get("wsrep_cluster_status") for member in cluster.members)
         finally:

@@ -32,7 +32,7 @@ IMAGES["39b5e9bc"] = [
 ]
 IMAGES["200fb03f"] = IMAGES["d777852c"] = IMAGES["39b5e9bc"]
 #: Resources that are changed in place, if at all.
-DEAR = re.compile(
+NEVER_REPLACED = re.compile(
     r"softlayer:|swarm:Node|index/network:Network|index/volume:Volume|galera:ClusterBirth"
     r"|index/service:Service::galera-\d+$"
 )
@@ -85,7 +85,7 @@ def take_over(stack: Stack) -> Ledger:
     stack.program = ROOT
 
     not_in_place = [urn for kind, urns in stack.changes().items() if kind != "update" for urn in urns]
-    assert [urn for urn in not_in_place if DEAR.search(urn)] == []
+    assert [urn for urn in not_in_place if NEVER_REPLACED.search(urn)] == []
     with Ledger(cluster.endpoints, cluster.password) as ledger:
         stack.up()
 

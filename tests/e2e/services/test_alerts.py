@@ -105,8 +105,8 @@ def listening(hostname: str, port: int) -> Iterator[str]:
     listen = f"IO::Socket::INET->new(Listen => 1, LocalPort => {port}) and sleep 900"
     process = on_node(hostname, f"perl -MIO::Socket::INET -e '{listen}' >/dev/null 2>&1 & echo $!")
     try:
-        look = f"ss -Hltn 'sport = :{port}'"
-        await_condition("somebody listens", lambda: bool(on_node(hostname, look)), timeout=30)
+        command = f"ss -Hltn 'sport = :{port}'"
+        await_condition("somebody listens", lambda: bool(on_node(hostname, command)), timeout=30)
         yield process
     finally:
         on_node(hostname, f"kill {process}")

@@ -15,7 +15,7 @@ from tests.e2e.stack import await_condition
 from tests.faults.soak.activities import INTERRUPTED_COPY
 from tests.faults.soak.clients import contents
 from tests.faults.soak.record import Record
-from tests.faults.soak.site import PATIENCE_SECONDS, Site, say
+from tests.faults.soak.site import PATIENCE_SECONDS, Site, print_progress
 
 _PATIENCE_SECONDS = PATIENCE_SECONDS // 2
 _PROMISED_SECONDS = 60
@@ -52,7 +52,7 @@ def resync_after_failed_ddl(site: Site, record: Record, since: float) -> Iterato
     writes = [write for write in record.writes if write.number in uneven]
     if not writes or not all(write.kind.endswith("ddl") and write.begun > since for write in writes):
         return
-    say(f"  only some members have {writes}")
+    print_progress(f"  only some members have {writes}")
     try:
         await_condition("its report", lambda: "consistency" in status_of(site)["problems"], 300, every=5)
     except AssertionError:
@@ -106,7 +106,7 @@ def status_afterwards(site: Site, *, is_damaged: bool, was_full: bool) -> Iterat
             yield f"the clients write to equal members, but `status` reports {sorted(problems)}"
             return
         if events := status.get("consistency", {}).get("votedOut"):
-            say(f"  acknowledging {events}")
+            print_progress(f"  acknowledging {events}")
             if not was_full:
                 yield f"a member's data was kept aside: {events}"
             site.command("acknowledge", "--yes", seconds=_PATIENCE_SECONDS)
@@ -158,7 +158,7 @@ def archives(site: Site, moment: float, seconds: int = _PROMISED_SECONDS) -> Ite
     while True:
         waited = time.time() - moment
         if any(span.stop > moment for span in offered(site)):
-            say(f"  archived within {time.time() - moment:.0f} s")
+            print_progress(f"  archived within {time.time() - moment:.0f} s")
             return
         if waited > seconds:
             yield f"a write is not restorable after {waited:.0f} s"

@@ -19,7 +19,7 @@ from tests.faults.soak.clients import TIMEOUT_SECONDS, Clients
 from tests.faults.soak.faults import DATABASE_SERVER, FAULTS, undo
 from tests.faults.soak.journal import EXTENTS, Journal, Plan, Result
 from tests.faults.soak.record import Record
-from tests.faults.soak.site import PATIENCE_SECONDS, Server, Site, processes, say
+from tests.faults.soak.site import PATIENCE_SECONDS, Server, Site, print_progress, processes
 
 #: An activity may begin after the command that causes it.
 _AFTER_COMMAND_SECONDS = 90
@@ -56,7 +56,7 @@ class Round:
         self._green: list[Future[tuple[float, float] | None]] = []
 
     def run(self) -> Result:
-        say(f"round {self.number}: {self.plan.name}")
+        print_progress(f"round {self.number}: {self.plan.name}")
         started, clients = time.time(), Clients(self.site.outputs, self.record, self.number)
         create_account(self.site.cluster.endpoints[0], self.site.cluster.password)
         pools = Pools(balancer_ports(self.site.outputs, "writer"))
@@ -89,9 +89,9 @@ class Round:
         result = self.result
         result.seconds, result.writes = int(time.time() - started), self.record.acknowledged(started)
         self.journal.add(result)
-        say(f"round {self.number}: {result.verdict}, {result.writes} writes, {result.seconds} s")
+        print_progress(f"round {self.number}: {result.verdict}, {result.writes} writes, {result.seconds} s")
         if result.findings:
-            say(f"  the logs are in {self.site.save_logs(self.number, started)}")
+            print_progress(f"  the logs are in {self.site.save_logs(self.number, started)}")
         return result
 
     def _await_leader(self, pools: Pools) -> None:
@@ -99,7 +99,9 @@ class Round:
             pools.await_commits([LEADER], PATIENCE_SECONDS // 2)
         except AssertionError as error:
             self._find("locks", [str(error)])
-        say(f"  the leader was on {', '.join(held.member for held in pools.tenures if held.lock == LEADER)}")
+        print_progress(
+            f"  the leader was on {', '.join(held.member for held in pools.tenures if held.lock == LEADER)}"
+        )
 
     def _check_backups(self, scene: Scene) -> None:
         activity, has_failed = self.plan.activity, scene.work and scene.work.result().returncode
@@ -112,7 +114,7 @@ class Round:
     def _find(self, area: str, findings: Iterable[str]) -> None:
         try:
             for text in findings:
-                say(f"  {area.upper()}: {text}")
+                print_progress(f"  {area.upper()}: {text}")
                 self.result.findings.setdefault(area, []).append(text)
         except pymysql.Error as error:
             self._find(area, [f"could not be checked: {error}"])
@@ -152,7 +154,7 @@ class Round:
         busy: list[Server] = []
         try:
             FAULTS[self.plan.fault](victims, lambda: busy.extend(sign()))
-            say(f"  {self.plan.fault} on {', '.join(victim.name for victim in victims)}")
+            print_progress(f"  {self.plan.fault} on {', '.join(victim.name for victim in victims)}")
             self._green.append(scene.pool.submit(self._green_status))
             is_brief = self.plan.fault in ("kill", "power-cut")
             time.sleep(self.plan.chance("length").uniform(*((1, 8) if is_brief else (4, 30))))
@@ -199,7 +201,7 @@ class Round:
             site.cluster.await_recovered(PATIENCE_SECONDS)
             self._await_writes()
             await_condition("all members to apply", lambda: checks.all_apply(site), PATIENCE_SECONDS, every=2)
-            say(f"  healed after {time.time() - begun:.0f} s")
+            print_progress(f"  healed after {time.time() - begun:.0f} s")
             return self._await_writes()
         except AssertionError as error:
             self._find("healing", [str(error)])

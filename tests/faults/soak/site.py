@@ -34,7 +34,7 @@ PATIENCE_SECONDS = int(os.environ.get("GALERA_SWARM_SOAK_PATIENCE") or 420)
 _COMMAND_SECONDS = 4 * PATIENCE_SECONDS
 
 
-def say(text: str) -> None:
+def print_progress(text: str) -> None:
     print(f"{time.strftime('%H:%M:%S', time.gmtime())} {text}", flush=True)
 
 
@@ -168,7 +168,7 @@ class Site:
         )
         done = subprocess.run(limited, cwd=ROOT, input="", capture_output=True, text=True, check=False)
         summary = f"`{title}` ended with {done.returncode} after {time.time() - begun:.0f} s"
-        say(f"  {summary}")
+        print_progress(f"  {summary}")
         with (self.directory / "commands.log").open("a") as log:
             log.write(f"--- {time.asctime(time.gmtime(begun))}: {summary}\n{done.stdout}{done.stderr}\n")
         return done

@@ -114,7 +114,7 @@ class Supervised:
             self.release(n)
             self.members.synced(n, size=n, seconds=seconds)
 
-    def says(self, n: int, text: str, seconds: float) -> None:
+    def await_log(self, n: int, text: str, seconds: float) -> None:
         """Waits until the member has logged the text, in any of its containers."""
         eventually(
             f"galera-{n} says {text!r}",
@@ -164,8 +164,8 @@ class Supervised:
 
     def notes(self, n: int) -> str:
         """Return the state files in the member's volume, for a failure report."""
-        look = (
+        command = (
             f"cd {NOTES} && for f in view lineage vote born operator/*; do"
             ' [ ! -f $f ] || echo "$f: $(cat $f)"; done; cat ../grastate.dat; df -h . | tail -n 1'
         )
-        return docker("exec", self.members.name(n), "bash", "-c", look, check=False)
+        return docker("exec", self.members.name(n), "bash", "-c", command, check=False)

@@ -78,9 +78,9 @@ def test_a_stale_member_that_claims_to_be_safe(
                 1, "sed -i 's/safe_to_bootstrap: 0/safe_to_bootstrap: 1/' /var/lib/mysql/grastate.dat"
             )
             supervised.release(1)
-            supervised.says(1, "galera-2, galera-3 did not answer", 60)
+            supervised.await_log(1, "galera-2, galera-3 did not answer", 60)
             supervised.release(2)
-            supervised.says(2, "galera-3 did not answer", 60)
+            supervised.await_log(2, "galera-3 did not answer", 60)
             assert not primary(members, 1)
             assert not primary(members, 2)
         members.synced(*NUMBERS, seconds=HEALING_SECONDS)

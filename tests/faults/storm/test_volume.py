@@ -53,7 +53,7 @@ def test_one_full_while_all_write(small: Members, supervised: Supervised, whole_
         fill(small, 3)
         taken = write_ballast(small, 1, 30)
         assert len(taken) > 20, f"only {len(taken)} of 30 rows were taken while one of three volumes was full"
-        supervised.says(3, "the data volume has only", HEALING_SECONDS)
+        supervised.await_log(3, "the data volume has only", HEALING_SECONDS)
         small.synced(1, 2, seconds=HEALING_SECONDS)
         ledger.await_rows(20, seconds=120)
         make_room(small, 3)
@@ -88,7 +88,7 @@ def test_one_full_while_all_recover(
         with supervised.held_down(*NUMBERS):
             small.kill(*NUMBERS)
             fill(small, 3)
-        supervised.says(3, "the data volume has only", HEALING_SECONDS)
+        supervised.await_log(3, "the data volume has only", HEALING_SECONDS)
         make_room(small, 3)
         small.synced(*NUMBERS, seconds=HEALING_SECONDS)
         ledger.await_rows(20, seconds=120)

@@ -24,7 +24,7 @@ from operations.errors import OperationError
 from operations.monitoring import top_queries
 from providers import patience
 from providers.ssh import Login, Target, UnreachableError, connect
-from tests.unit.operations.fake_agents import PLANNED, says
+from tests.unit.operations.fake_agents import PLANNED, answer_with
 from tests.unit.providers.galera.fake_server import FakeClock
 from tools.checkout import SOURCE
 from tools.errors import PartlyDoneError, ToolError
@@ -191,7 +191,7 @@ def test_what_a_job_or_the_archive_lacks_is_named(monkeypatch, capsys, line, out
     answers = {"turn": "galera-3", "plan": PLANNED, "windows": windows}
 
     def fake_agent(_agent, verb, name, *_):
-        return says(f"0\ngalera-swarm: {output}\n" if verb == "look" else answers.get(name, ""))
+        return answer_with(f"0\ngalera-swarm: {output}\n" if verb == "look" else answers.get(name, ""))
 
     monkeypatch.setattr(Agent, "_do", fake_agent)
     monkeypatch.setattr(archiving, "_now", lambda _: end + delay)

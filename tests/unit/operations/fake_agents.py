@@ -21,5 +21,5 @@ class FakeSession(Session):
         return answer
 
 
-def says(text: str, status: int = 0) -> Completed:
+def answer_with(text: str, status: int = 0) -> Completed:
     return Completed(exit_status=status, stdout=text, stderr="")

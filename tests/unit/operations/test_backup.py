@@ -14,7 +14,7 @@ from operations.backup.target import read_plan, target
 from operations.errors import OperationError
 from providers.galera import GaleraError
 from providers.ssh import Completed, Target, UnreachableError
-from tests.unit.operations.fake_agents import PLANNED, FakeSession, says
+from tests.unit.operations.fake_agents import PLANNED, FakeSession, answer_with
 
 LISTED = (
     "aaaa1111\t1797000000\tgalera-3\t0\t\t\t\n"
@@ -108,17 +108,19 @@ def test_a_job_is_followed_over_a_lost_session_to_its_end(monkeypatch: pytest.Mo
     lines: list[str] = []
     agent = agent_with(
         monkeypatch,
-        says(""),
-        says("running\ngalera-swarm: one\ntw"),
+        answer_with(""),
+        answer_with("running\ngalera-swarm: one\ntw"),
         UnreachableError("gone"),
-        says("0\ntwo\n2026-12-22 13:47:50 0 [Warning] Could not increase number of max_open_files\n\n"),
+        answer_with(
+            "0\ntwo\n2026-12-22 13:47:50 0 [Warning] Could not increase number of max_open_files\n\n"
+        ),
     )
     agent.run("take", on_line=lines.append)
     assert lines == ["galera-2: one", "galera-2: two"]
 
 
 def test_a_failed_job_raises_its_last_output_line(monkeypatch: pytest.MonkeyPatch) -> None:
-    agent = agent_with(monkeypatch, says(""), says("1\nthe volume is full\n"))
+    agent = agent_with(monkeypatch, answer_with(""), answer_with("1\nthe volume is full\n"))
     with pytest.raises(OperationError, match="galera-2 failed: the volume is full"):
         agent.run("take", on_line=lambda _: None)
 

@@ -58,17 +58,17 @@ def test_each_member_finds_the_file_on_its_server(stacks: Stacks, mode: dict[str
 
 @pytest.mark.parametrize("mode", [{}, HOMOGENEOUS], ids=["ordered", "homogeneous"])
 @pytest.mark.parametrize(
-    ("tls", "spoken"),
+    ("tls", "expected"),
     [
         ({"clients": "none", "members": "none"}, {"clients": "none", "members": "none"}),
         ({"clients": "required", "members": "optional"}, {"clients": "optional", "members": "optional"}),
     ],
 )
 def test_what_restarts_the_members_is_judged_before(
-    stacks: Stacks, mode: dict[str, Any], tls: dict[str, str], spoken: dict[str, str]
+    stacks: Stacks, mode: dict[str, Any], tls: dict[str, str], expected: dict[str, str]
 ) -> None:
     engine = stacks.deployed({f"database.tls.{key}": value for key, value in tls.items()} | mode)
-    assert engine[TRIED, "galera-configuration"].plain["tls"] == spoken
+    assert engine[TRIED, "galera-configuration"].plain["tls"] == expected
 
 
 def test_members_that_the_state_does_not_know_keep_their_certificates(stacks: Stacks) -> None:

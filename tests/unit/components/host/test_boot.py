@@ -120,7 +120,7 @@ def test_the_firewalls_unit_is_kept_from_a_stop_that_would_take_the_engine_along
 
 
 @pytest.mark.parametrize(
-    ("closes", "status", "mounted", "starts", "says"),
+    ("closes", "status", "mounted", "starts", "message"),
     [
         (True, 0, True, True, ""),
         (True, 1, True, False, "galera-swarm: the firewall is not in place\n"),
@@ -129,7 +129,7 @@ def test_the_firewalls_unit_is_kept_from_a_stop_that_would_take_the_engine_along
     ],
 )
 def test_without_systemd_the_engines_own_script_ends_where_something_is_missing(
-    closes: bool, status: int, mounted: bool, starts: bool, says: str, tmp_path: Path
+    closes: bool, status: int, mounted: bool, starts: bool, message: str, tmp_path: Path
 ) -> None:
     install(tmp_path, "guard_engine", closes=closes, systemd=False)
     for name, code in (("firewall", status), ("mount", 1)):
@@ -142,7 +142,7 @@ def test_without_systemd_the_engines_own_script_ends_where_something_is_missing(
     done = subprocess.run(
         ["sh", "-ec", script, "docker", "start"], capture_output=True, text=True, check=False
     )
-    assert (done.stdout, done.returncode == 0, done.stderr) == ("starts\n" if starts else "", starts, says)
+    assert (done.stdout, done.returncode == 0, done.stderr) == ("starts\n" if starts else "", starts, message)
 
 
 def test_without_systemd_both_scripts_wait_for_the_rules(tmp_path: Path) -> None:

@@ -73,12 +73,12 @@ def seen(host: FakeHost) -> dict[str, set[Target]]:
         "vpn": ("vpn", VPN, ""),
     }
 
-    def look(neighbour: str) -> set[Target]:
+    def reachable_from(neighbour: str) -> set[Target]:
         where, server, source = neighbours[neighbour]
         return host.reached(where, [*CONTAINERS, *((server, port) for port in PUBLISHED)], source)
 
     with ThreadPoolExecutor() as pool:
-        return dict(zip(neighbours, pool.map(look, neighbours), strict=True))
+        return dict(zip(neighbours, pool.map(reachable_from, neighbours), strict=True))
 
 
 def test_without_the_firewall_containers_answer_whoever_has_a_route(host: FakeHost) -> None:

@@ -75,8 +75,8 @@ class FakeStack:
             )
         if verb == "destroy" and self.errors:
             raise ToolError(self.errors.pop(0))
-        if verb == "destroy" and (doomed := self.environment.get(kept_data.DELETE_VOLUMES)):
-            self.log.append(f"delete {doomed}")
+        if verb == "destroy" and (volumes_to_delete := self.environment.get(kept_data.DELETE_VOLUMES)):
+            self.log.append(f"delete {volumes_to_delete}")
         if verb == self.failing:
             message = f"pulumi {verb} failed"
             raise ToolError(message)

@@ -56,7 +56,7 @@ class FakeServer(Session):
         path.mkdir(exist_ok=True)
         return path
 
-    def says(self, *lines: str) -> None:
+    def set_output(self, *lines: str) -> None:
         """What the member's container logs."""
         (self.root / "log").write_text("".join(f"{line}\n" for line in lines))
 

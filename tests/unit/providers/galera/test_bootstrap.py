@@ -135,9 +135,9 @@ def test_a_session_that_breaks_off_is_opened_again(network: FakeNetwork, clock: 
     server = network.servers[0]
     starts(clock, server, after_seconds=1.0)
     bootstrap(network)
-    taken, looked = len(server.commands), 1
-    assert taken > looked + 3
-    for breaks_after in range(looked, taken):
+    taken, queries = len(server.commands), 1
+    assert taken > queries + 3
+    for breaks_after in range(queries, taken):
         was_destroyed(server)
         server.commands.clear()
         server.breaks_after, clock.now = breaks_after, 0.0
@@ -161,7 +161,7 @@ def test_a_member_that_stays_parked_is_shown_with_its_evidence(
     network: FakeNetwork, clock: FakeClock, capsys: pytest.CaptureFixture[str]
 ) -> None:
     volume(network.servers[0])
-    network.servers[0].says(
+    network.servers[0].set_output(
         "noise", "galera-swarm: parked for 60 s: no Primary", "galera-swarm:   galera-2 silent"
     )
     with pytest.raises(GaleraError) as caught:

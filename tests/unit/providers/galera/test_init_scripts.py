@@ -48,14 +48,14 @@ def test_init_scripts_arrive_before_the_permit(
     offer = volume(network.servers[0]) / ".galera-swarm" / "birth"
     live = clock.on_sleep
 
-    def look() -> None:
+    def poll() -> None:
         if (offer / "permit").exists():
             laid = (offer / "initdb.d").iterdir()
             seen.update({path.name: (path.read_bytes(), os.access(path, os.X_OK)) for path in laid})
             notes.update({name: (offer / name).read_text() for name in ("database", "accounts", "permit")})
         live()
 
-    clock.on_sleep = look
+    clock.on_sleep = poll
     bootstrap(
         network,
         init_scripts={name: str(tmp_path / name) for name in texts},

@@ -32,33 +32,35 @@ def manager(tmp_path: Path) -> FakeServer:
 
 def test_its_state_transfer_is_progress_and_its_last_line_is_reported(manager: FakeServer) -> None:
     member = RolledMember()
-    manager.says("2026-01-01 [Note] WSREP: joins", "galera-swarm: SST: 5 KiB received")
+    manager.set_output("2026-01-01 [Note] WSREP: joins", "galera-swarm: SST: 5 KiB received")
     first = member.listen(manager, "galera")
     assert member.words == "db-2: SST: 5 KiB received"
     assert member.listen(manager, "galera") == first
-    manager.says("galera-swarm: SST: 5 KiB received", "galera-swarm: SST: 9 KiB received")
+    manager.set_output("galera-swarm: SST: 5 KiB received", "galera-swarm: SST: 9 KiB received")
     assert member.listen(manager, "galera") > first
 
 
 def test_the_code_decides_what_is_progress_whatever_the_text(manager: FakeServer) -> None:
     member = RolledMember()
-    manager.says("galera-swarm: SST: failed [v1 server-exited]")
+    manager.set_output("galera-swarm: SST: failed [v1 server-exited]")
     assert member.listen(manager, "galera") == 0
-    manager.says("galera-swarm: got 5 KiB [v1 sst-progress]", "galera-swarm: step 2 [v1 upgrade-progress]")
+    manager.set_output(
+        "galera-swarm: got 5 KiB [v1 sst-progress]", "galera-swarm: step 2 [v1 upgrade-progress]"
+    )
     assert (member.listen(manager, "galera"), member.words) == (2, "db-2: step 2")
 
 
 def test_a_parked_member_makes_no_progress(manager: FakeServer) -> None:
     member = RolledMember()
     for seconds in (5, 9):
-        manager.says(f"galera-swarm: parked for {seconds} s: db-1 is silent")
+        manager.set_output(f"galera-swarm: parked for {seconds} s: db-1 is silent")
         assert member.listen(manager, "galera") == 0
     assert member.words == "db-2: parked for 9 s: db-1 is silent"
 
 
 def test_one_that_starts_again_and_again_ends_the_wait(manager: FakeServer) -> None:
     member = RolledMember()
-    manager.says("galera-swarm: the server ended with status 1")
+    manager.set_output("galera-swarm: the server ended with status 1")
     for number in range(MOST_RESTARTS):
         (manager.root / "tasks").write_text(f"new{number} db-2 Starting 2 seconds ago\n")
         member.listen(manager, "galera")
@@ -69,7 +71,7 @@ def test_one_that_starts_again_and_again_ends_the_wait(manager: FakeServer) -> N
 
 def test_no_log_is_read_while_all_members_run(manager: FakeServer) -> None:
     (manager.root / "tasks").write_text("t1 db-1 Running 2 minutes ago\n")
-    manager.says("galera-swarm: is Primary")
+    manager.set_output("galera-swarm: is Primary")
     member = RolledMember()
     assert (member.listen(manager, "galera"), member.words) == (0, "")
 
@@ -79,10 +81,10 @@ def test_an_upgrade_that_fails_again_and_again_ends_the_wait(manager: FakeServer
     """One that failed before this wait may succeed with the next try."""
     member = RolledMember()
     for tries in (1, 2, 3):
-        manager.says(*[fails] * tries)
+        manager.set_output(*[fails] * tries)
         member.listen(manager, "galera")
     member.listen(manager, "galera")
-    manager.says(*[fails] * 4)
+    manager.set_output(*[fails] * 4)
     with pytest.raises(GaleraError, match=r"galera on db-2: mariadb-upgrade fails, .*: ERROR 1114"):
         member.listen(manager, "galera")
     again = RolledMember()

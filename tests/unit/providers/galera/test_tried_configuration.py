@@ -42,11 +42,11 @@ def network(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeNetwork:
         monkeypatch.setattr(module, "connect", made.connect)
     for server in made.servers:
         (server.root / "docker").write_text(_DOCKER)
-        says(server, "good")
+        set_output(server, "good")
     return made
 
 
-def says(server: FakeServer, *lines: str) -> None:
+def set_output(server: FakeServer, *lines: str) -> None:
     (server.root / "says").write_text("".join(f"{line}\n" for line in lines))
 
 
@@ -119,7 +119,7 @@ def test_the_data_is_like_that_of_a_member_that_runs(network: FakeNetwork) -> No
 
 
 def test_a_refusal_is_one_sentence_with_the_line_and_the_servers_message(network: FakeNetwork) -> None:
-    says(network.servers[0], "refused 2", "Unknown suffix 'f'", "Error while setting value '1f'")
+    set_output(network.servers[0], "refused 2", "Unknown suffix 'f'", "Error while setting value '1f'")
     assert refused(network) == (
         "the server of mariadb:10.11 refuses line 2 of database.myCnf, max_allowed_packet: Unknown suffix "
         "'f'; Error while setting value '1f';"
@@ -129,14 +129,14 @@ def test_a_refusal_is_one_sentence_with_the_line_and_the_servers_message(network
 
 
 def test_a_value_that_may_be_a_secret_is_masked(network: FakeNetwork) -> None:
-    says(network.servers[0], "refused 3", "unknown variable 'ssl_passphrase=hush hush'")
+    set_output(network.servers[0], "refused 3", "unknown variable 'ssl_passphrase=hush hush'")
     assert "line 3 of database.myCnf, ssl_passphrase: unknown variable 'ssl_passphrase=***'" in refused(
         network
     )
 
 
 def test_an_image_that_does_not_start_at_all_is_no_fault_of_the_file(network: FakeNetwork) -> None:
-    says(network.servers[0], "refused 0", "this image has no Galera library")
+    set_output(network.servers[0], "refused 0", "this image has no Galera library")
     message = refused(network)
     assert (
         "does not start as a member, whatever database.myCnf says: this image has no Galera library"
@@ -148,18 +148,18 @@ def test_an_image_that_does_not_start_at_all_is_no_fault_of_the_file(network: Fa
 def test_a_server_that_cannot_validate_leaves_it_to_the_next(network: FakeNetwork) -> None:
     first, second, third = network.servers
     first.is_up = False
-    says(second, "failed", "No space left on device")
+    set_output(second, "failed", "No space left on device")
     TriedConfigurationProvider().create(props(network))
     assert calls(third)
-    says(third, "refused 1", "no")
+    set_output(third, "refused 1", "no")
     assert "line 1 of database.myCnf" in refused(network)
 
 
 def test_no_result_from_any_server_is_not_reported_as_a_refusal(network: FakeNetwork) -> None:
     first, second, third = network.servers
     first.is_up = False
-    says(second, "failed", "No space left on device")
-    says(third)
+    set_output(second, "failed", "No space left on device")
+    set_output(third)
     (third.root / "status").write_text("125")
     message = refused(network)
     assert "could not be validated, so no member was touched" in message
@@ -176,7 +176,7 @@ def test_all_members_versions_are_checked_before_an_upgrade(
 ) -> None:
     for server in network.servers:
         runs(server, "10.11.14")
-        says(server, "good by 11.4.9-MariaDB 4.24(r2)")
+        set_output(server, "good by 11.4.9-MariaDB 4.24(r2)")
     provider = TriedConfigurationProvider()
     outs = provider.create(props(network)).outs
     assert outs
@@ -191,7 +191,7 @@ def test_all_members_versions_are_checked_before_an_upgrade(
 def test_a_member_that_is_yet_to_be_made_is_not_missed(network: FakeNetwork) -> None:
     for server in network.servers[:2]:
         runs(server, "10.11.14")
-        says(server, "good by 11.4.9-MariaDB 4.24(r2)")
+        set_output(server, "good by 11.4.9-MariaDB 4.24(r2)")
     assert TriedConfigurationProvider().create(props(network))
     (network.servers[2].volume("galera-data") / "mysql").mkdir()
     assert "galera-3 does not run; no member was touched" in refused(network)
@@ -201,7 +201,7 @@ def test_a_first_member_that_is_down_is_missed_like_any_other(network: FakeNetwo
     """A stack of an earlier release has not recorded its data's version, and was never validated."""
     for server in network.servers:
         runs(server, "10.11.14")
-        says(server, "good by 11.4.9-MariaDB 4.24(r2)")
+        set_output(server, "good by 11.4.9-MariaDB 4.24(r2)")
     (network.servers[0].root / "running").unlink()
     (network.servers[0].volume("galera-data") / "mysql").mkdir()
     assert "galera-1 does not run; no member was touched" in refused(network)
@@ -211,7 +211,7 @@ def test_an_upgrade_goes_on_when_a_member_of_either_server_is_down(network: Fake
     """Its volume records the version as numbers only."""
     for server in network.servers:
         runs(server, "10.11.14")
-        says(server, "good by 11.4.9-MariaDB 4.24(r2)")
+        set_output(server, "good by 11.4.9-MariaDB 4.24(r2)")
     second = network.servers[1]
     (second.root / "running").unlink()
     notes = second.volume("galera-data") / ".galera-swarm"
@@ -229,7 +229,7 @@ def test_an_upgrade_waits_for_agents_that_have_been_there(
     """Backups may be switched on together with an image that is the first to allow them."""
     for server in network.servers:
         runs(server, "10.11.14")
-        says(server, "good by 11.4.9-MariaDB 4.24(r2)")
+        set_output(server, "good by 11.4.9-MariaDB 4.24(r2)")
     olds, news = (props(network, backed_up=backed_up) for backed_up in (had, has))
     if is_open:
         assert TriedConfigurationProvider().update("tried", olds, news)
@@ -255,7 +255,7 @@ def test_no_tls_change_while_a_server_is_down(
     """A member that is down on a reachable server may be down because of its TLS mode."""
     for server in network.servers:
         runs(server, "11.8.9")
-        says(server, "good by 11.8.9-MariaDB 4.23(r1)")
+        set_output(server, "good by 11.8.9-MariaDB 4.23(r1)")
     third = network.servers[2]
     (third.root / "running").unlink()
     (third.volume("galera-data") / "mysql").mkdir()
@@ -281,7 +281,7 @@ def test_system_versioned_tables_are_checked_before_crossing_11_5(
     """The check runs as root, whose password may have changed by now."""
     for server in network.servers:
         runs(server, "11.4.9")
-        says(server, "good by 11.8.6-MariaDB 4.24(r2)")
+        set_output(server, "good by 11.8.6-MariaDB 4.24(r2)")
         with (server.root / "member").open("a") as answer:
             answer.write(message)
     if is_open:
@@ -297,7 +297,7 @@ def test_a_downgrade_is_allowed_until_the_newer_server_has_opened_the_data(
     """A server that was killed as it stopped may leave data that only its own release can recover."""
     for server, version in zip(network.servers, ("11.4.9", "10.11.14", "10.11.14"), strict=True):
         runs(server, version)
-        says(server, "good by 10.11.14-MariaDB 4.23(r1)")
+        set_output(server, "good by 10.11.14-MariaDB 4.23(r1)")
     notes = network.servers[0].volume("galera-data") / ".galera-swarm"
     notes.mkdir()
     (notes / "server").write_text(f"{served}\n")
@@ -309,19 +309,23 @@ def test_a_downgrade_is_allowed_until_the_newer_server_has_opened_the_data(
 
 def test_the_version_counts_more_than_what_the_older_server_says_of_the_file(network: FakeNetwork) -> None:
     runs(network.servers[0], "11.8.6")
-    says(network.servers[0], "refused 2 by 10.11.14-MariaDB -", "unknown variable 'max_allowed_packet=64M'")
+    set_output(
+        network.servers[0], "refused 2 by 10.11.14-MariaDB -", "unknown variable 'max_allowed_packet=64M'"
+    )
     assert "a downgrade is not possible" in refused(network)
 
 
 def test_an_option_that_the_new_server_has_removed_gets_a_hint(network: FakeNetwork) -> None:
     for server in network.servers:
         runs(server, "10.11.14")
-    says(network.servers[0], "refused 2 by 11.4.9-MariaDB -", "unknown variable 'max_allowed_packet=64M'")
+    set_output(
+        network.servers[0], "refused 2 by 11.4.9-MariaDB -", "unknown variable 'max_allowed_packet=64M'"
+    )
     assert "if the members accepted this option until now, 11.4 has removed it;" in refused(network)
 
 
 def test_the_servers_warnings_are_shown(network: FakeNetwork, capsys: pytest.CaptureFixture[str]) -> None:
-    says(network.servers[0], "good", "Could not use /x/slow.log for logging")
+    set_output(network.servers[0], "good", "Could not use /x/slow.log for logging")
     TriedConfigurationProvider().create(props(network))
     assert "starts, but logs: Could not use /x/slow.log for logging" in capsys.readouterr().err
 

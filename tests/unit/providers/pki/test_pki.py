@@ -252,7 +252,7 @@ def test_a_chain_is_valid_as_long_as_its_first_certificate() -> None:
 
 
 @pytest.mark.parametrize(
-    ("made", "looked", "holds", "is_due"),
+    ("made", "checked_at", "holds", "is_due"),
     [
         ("ahead by a year", 365, True, False),
         ("behind by a year", -365, True, False),
@@ -260,10 +260,10 @@ def test_a_chain_is_valid_as_long_as_its_first_certificate() -> None:
         ("behind by three years", -1095, False, True),
     ],
 )
-def test_a_clock_that_was_wrong(made: str, looked: int, *, holds: bool, is_due: bool) -> None:
+def test_a_clock_that_was_wrong(made: str, checked_at: int, *, holds: bool, is_due: bool) -> None:
     """A valid certificate stays, and an invalid one is reissued by the next run."""
     validity, now = Validity(days=730, renew_days=240), datetime(2026, 3, 1, tzinfo=UTC)
-    wrong = now + timedelta(days=looked)
+    wrong = now + timedelta(days=checked_at)
     assert (validity.begins(wrong) <= now < validity.ends(wrong)) is holds, made
     assert validity.is_due(validity.ends(wrong).isoformat(), now) is is_due, made
 

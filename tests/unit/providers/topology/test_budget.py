@@ -8,7 +8,7 @@ from providers.softlayer.costs import Moves
 from providers.topology import budget
 from tests.unit.providers.softlayer.fakes import FakeAccount, FakeClock, api_on, declared
 
-DEAR = {"sao01": ".2", "tor01": ".05"}
+SURCHARGES = {"sao01": ".2", "tor01": ".05"}
 
 
 @pytest.fixture
@@ -17,7 +17,7 @@ def account(monkeypatch: pytest.MonkeyPatch) -> FakeAccount:
     account = FakeAccount(FakeClock())
 
     def template(wanted: dict[str, Any]) -> dict[str, Any]:
-        fee = DEAR.get(wanted["datacenter"]["name"])
+        fee = SURCHARGES.get(wanted["datacenter"]["name"])
         return {"useHourlyPricing": True, "prices": [{"id": 1, "hourlyRecurringFee": fee}]}
 
     monkeypatch.setattr(account, "_generateOrderTemplate", template, raising=False)

@@ -35,7 +35,7 @@ class FakeNodes:
             raise OSError(-2, "Name or service not known")
         return set(self.named)
 
-    def talk(self, address: str, *commands: str) -> dict[str, str]:
+    def query(self, address: str, *commands: str) -> dict[str, str]:
         if self.broken.get(address, 0):
             self.broken[address] -= 1
             raise ConnectionRefusedError(111, "Connection refused")
@@ -70,7 +70,7 @@ def nodes() -> FakeNodes:
 
 @pytest.fixture
 def agent(discovery: ModuleType, nodes: FakeNodes) -> Any:
-    return discovery.Agent("aerospike", resolve=nodes.resolve, talk=nodes.talk, wait=lambda _seconds: None)
+    return discovery.Agent("aerospike", resolve=nodes.resolve, talk=nodes.query, wait=lambda _seconds: None)
 
 
 def test_each_node_gets_every_other_address_once_and_never_its_own(agent: Any, nodes: FakeNodes) -> None:

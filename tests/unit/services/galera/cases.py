@@ -16,7 +16,7 @@ class Case:
     me: str = "g1"
     absent: tuple[str, ...] = ()
     waited: str = ""
-    says: tuple[str, ...] = ()
+    messages: tuple[str, ...] = ()
     winner: str = ""
     voters: frozenset[str] = frozenset()
     discard: str = ""
@@ -46,7 +46,7 @@ def check(decider: Decider, case: Case) -> None:
     verdict = decider.decide(case.me, case.answers, case.absent, case.waited)
     assert verdict.verdict == case.verdict, verdict
     assert re.fullmatch("[a-z]+(-[a-z]+)*", verdict.words["code"]), verdict
-    for text in case.says:
+    for text in case.messages:
         assert text in verdict.reason, verdict
     if case.winner:
         assert verdict.words["winner"] == case.winner

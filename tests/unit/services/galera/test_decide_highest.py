@@ -63,7 +63,7 @@ CASES = [
         name="two histories are both shown",
         answers=(crashed("g1", 50), crashed("g2", 50, uuid=UUID_B), crashed("g3", 50)),
         verdict="park",
-        says=(UUID_A, UUID_B, "g2 at 50"),
+        messages=(UUID_A, UUID_B, "g2 at 50"),
     ),
     Case(
         name="two histories, one may be discarded",
@@ -80,25 +80,25 @@ CASES = [
         ),
         me="g2",
         verdict="park",
-        says=("is to be discarded",),
+        messages=("is to be discarded",),
     ),
     Case(
         name="a view of another history is a second history",
         answers=(crashed("g1", 50), crashed("g2", 50), null("g3", view_uuid=UUID_B)),
         verdict="park",
-        says=(UUID_B, "the last view of g3"),
+        messages=(UUID_B, "the last view of g3"),
     ),
     Case(
         name="a member of the view still recovers",
         answers=(crashed("g1", 50), crashed("g2", 50), crashed("g3", 0, phase="recovering", data="unknown")),
         verdict="wait",
-        says=("g3",),
+        messages=("g3",),
     ),
     Case(
         name="a member of the view cannot find its position",
         answers=(crashed("g1", 50), crashed("g2", 50), crashed("g3", 0, phase="failed", data="unknown")),
         verdict="park",
-        says=("g3",),
+        messages=("g3",),
     ),
     Case(
         name="an outsider that cannot find its position does not count",
@@ -120,19 +120,19 @@ CASES = [
         name="somebody joins: there is a Primary that we do not hear",
         answers=(crashed("g1", 51), crashed("g2", 50, phase="joining"), crashed("g3", 50)),
         verdict="wait",
-        says=("g2",),
+        messages=("g2",),
     ),
     Case(
         name="somebody runs without quorum",
         answers=(crashed("g1", 51), crashed("g2", 50, phase="nonprimary"), crashed("g3", 50)),
         verdict="wait",
-        says=("g2",),
+        messages=("g2",),
     ),
     Case(
         name="somebody stops",
         answers=(crashed("g1", 51), crashed("g2", 50, phase="stopping"), crashed("g3", 50)),
         verdict="wait",
-        says=("g2",),
+        messages=("g2",),
     ),
     Case(
         name="the last one out has the newest view",
@@ -156,13 +156,13 @@ CASES = [
         name="the others wait for the last one out",
         answers=(crashed("g1", 50), crashed("g2", 55, view=("g2", "g3"), view_seqno=51)),
         verdict="park",
-        says=("g3",),
+        messages=("g3",),
     ),
     Case(
         name="nobody of the newest view has data any more",
         answers=(crashed("g1", 50), null("g2", view=("g2",), view_seqno=51)),
         verdict="park",
-        says=("no member of the last Primary view has data",),
+        messages=("no member of the last Primary view has data",),
     ),
     Case(
         name="an outsider that holds more of the same history bootstraps",
@@ -175,7 +175,7 @@ CASES = [
         answers=(crashed("g1", 70), crashed("g2", 60, view=("g2",), view_seqno=56, lineage="50/ab")),
         verdict="park",
         winner="g2",
-        says=("that the others do not have",),
+        messages=("that the others do not have",),
     ),
     Case(
         name="and does not hinder the others",
@@ -193,7 +193,7 @@ CASES = [
         ),
         me="g2",
         verdict="park",
-        says=("have diverged",),
+        messages=("have diverged",),
     ),
 ]
 

@@ -6,8 +6,8 @@ from tests.unit.services.galera.cases import ALL, Case, blank, check, crashed, n
 from tests.unit.services.galera.tables import Answer, Decider
 
 NO_DATA = [
-    Case(name="no data and alone", answers=(blank("g1"),), verdict="park", says=("no data",)),
-    Case(name="nobody has data", answers=tuple(map(blank, ALL)), verdict="park", says=("no data",)),
+    Case(name="no data and alone", answers=(blank("g1"),), verdict="park", messages=("no data",)),
+    Case(name="nobody has data", answers=tuple(map(blank, ALL)), verdict="park", messages=("no data",)),
     Case(name="two wiped, the third away", answers=(blank("g1"), blank("g2")), verdict="park"),
     Case(name="no data beside crashed ones", answers=(blank("g1"), crashed("g2", 5)), verdict="park"),
     Case(name="aborted SST and alone", answers=(null("g1"),), verdict="park"),
@@ -35,19 +35,19 @@ INITIAL_BOOTSTRAP = [
         name="no bootstrap beside somebody's data",
         answers=(blank("g1", permit=True), crashed("g2", 5)),
         verdict="park",
-        says=("g2",),
+        messages=("g2",),
     ),
     Case(
         name="no bootstrap beside somebody who remembers a view",
         answers=(blank("g1", permit=True), blank("g2", view=ALL, view_seqno=3)),
         verdict="park",
-        says=("g2",),
+        messages=("g2",),
     ),
     Case(
         name="no bootstrap beside foreign data",
         answers=(blank("g1", permit=True), Answer(member="g2", data="foreign")),
         verdict="park",
-        says=("g2",),
+        messages=("g2",),
     ),
     Case(
         name="bootstrap beside discarded data",
@@ -58,7 +58,7 @@ INITIAL_BOOTSTRAP = [
         name="no bootstrap beside data that the override does not name",
         answers=(blank("g1", permit=True), Answer(member="g2", seqno=5, discard="foreign")),
         verdict="park",
-        says=("g2",),
+        messages=("g2",),
     ),
     Case(
         name="no bootstrap while a position is not known",
@@ -69,7 +69,7 @@ INITIAL_BOOTSTRAP = [
         name="two permits",
         answers=(blank("g1", permit=True), blank("g2", permit=True)),
         verdict="park",
-        says=("g2",),
+        messages=("g2",),
     ),
     Case(
         name="a bootstrap under way elsewhere",
@@ -81,7 +81,7 @@ INITIAL_BOOTSTRAP = [
         name="once in a view, the permit says nothing any more",
         answers=(Answer(member="g1", seqno=9, permit=True, view=("g1", "g2"), view_seqno=2),),
         verdict="park",
-        says=("g2",),
+        messages=("g2",),
     ),
 ]
 

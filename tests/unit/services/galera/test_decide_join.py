@@ -23,7 +23,7 @@ CASES = [
         name="data of another history is not thrown away",
         answers=(Answer(member="g1", uuid=UUID_B, seqno=7), primary("g2")),
         verdict="park",
-        says=(f"{UUID_B}:7", UUID_A, "would delete it"),
+        messages=(f"{UUID_B}:7", UUID_A, "would delete it"),
     ),
     Case(
         name="data of another history that may be discarded",
@@ -39,7 +39,7 @@ CASES = [
         name="data that never was in a cluster is not thrown away",
         answers=(Answer(member="g1", data="foreign"), primary("g2")),
         verdict="park",
-        says=("never belonged to a cluster",),
+        messages=("never belonged to a cluster",),
     ),
     Case(
         name="data that never was in a cluster and may be discarded",
@@ -50,7 +50,7 @@ CASES = [
         name="two Primaries of two histories",
         answers=(blank("g1"), primary("g2"), primary("g3", uuid=UUID_B)),
         verdict="park",
-        says=(UUID_A, UUID_B, "g2", "g3"),
+        messages=(UUID_A, UUID_B, "g2", "g3"),
     ),
     Case(
         name="an older server joins while somebody else has it",
@@ -66,7 +66,7 @@ CASES = [
         name="an older server takes nothing from newer ones",
         answers=(blank("g1"), primary("g2", release="1108"), primary("g3", release="1108")),
         verdict="park",
-        says=("this member runs 10.11", "all Primary members run 11.8"),
+        messages=("this member runs 10.11", "all Primary members run 11.8"),
     ),
     Case(
         name="an unknown release keeps nobody out",
@@ -77,7 +77,7 @@ CASES = [
         name="the Primary went on without our last transactions",
         answers=(crashed("g1", 20), primary("g2", lineage="15/ab")),
         verdict="park",
-        says=("15", f"{UUID_A}:20"),
+        messages=("15", f"{UUID_A}:20"),
     ),
     Case(
         name="the same, and they may be discarded",
@@ -98,7 +98,7 @@ CASES = [
         name="the Primary has not noticed that we were gone",
         answers=(crashed("g1", 20), primary("g2", view=ALL), primary("g3")),
         verdict="wait",
-        says=("g2 still has this member's previous run",),
+        messages=("g2 still has this member's previous run",),
     ),
     Case(
         name="the Primary does not notice, and we have waited long",
@@ -135,7 +135,7 @@ CASES = [
             primary("g3", view=("g3",)),
         ),
         verdict="wait",
-        says=("g3 is also Primary", "g2 diverged from at seqno 15"),
+        messages=("g3 is also Primary", "g2 diverged from at seqno 15"),
     ),
     Case(
         name="two components are Primary, and both were promoted",
@@ -145,7 +145,7 @@ CASES = [
             primary("g3", view=("g3",), lineage="14/cd"),
         ),
         verdict="park",
-        says=("two components of one cluster", "g2", "g3"),
+        messages=("two components of one cluster", "g2", "g3"),
     ),
     Case(
         name="one Primary whose members have not all seen its newest view",

@@ -18,13 +18,13 @@ JOIN = [
         name="our branch was left, and the Primary's lineage has nothing of it",
         answers=(crashed("g1", 20, lineage="12/ab"), primary("g2", lineage="15/cd")),
         verdict="park",
-        says=("12", "diverged at"),
+        messages=("12", "diverged at"),
     ),
     Case(
         name="our branch was left, and the Primary never was bootstrapped again",
         answers=(crashed("g1", 20, lineage="12/ab"), primary("g2")),
         verdict="park",
-        says=("12",),
+        messages=("12",),
     ),
     Case(
         name="our branch was left where it began: we hold nothing of it",
@@ -35,7 +35,7 @@ JOIN = [
         name="one point in common, and then another way",
         answers=(crashed("g1", 14, lineage="9/aa,12/ab"), primary("g2", lineage="9/aa,30/cd")),
         verdict="park",
-        says=("12",),
+        messages=("12",),
     ),
     Case(
         name="the Primary has left out points that we were at",
@@ -46,7 +46,7 @@ JOIN = [
         name="we have left out points that the Primary remembers",
         answers=(crashed("g1", 70, lineage=LONG), primary("g2", lineage=points(*range(1, 62)))),
         verdict="park",
-        says=("61",),
+        messages=("61",),
     ),
     Case(
         name="away since before the points that were left out",
@@ -57,13 +57,13 @@ JOIN = [
         name="where we left lies among the points left out: nobody knows any more",
         answers=(crashed("g1", 31, lineage=points(*range(1, 31))), primary("g2", lineage=LONG)),
         verdict="park",
-        says=("25",),
+        messages=("25",),
     ),
     Case(
         name="points left out are not in common, however alike they look",
         answers=(crashed("g1", 70, lineage="5/ab,25/0,61/aa"), primary("g2", lineage="5/ab,25/0,62/aa")),
         verdict="park",
-        says=("25",),
+        messages=("25",),
     ),
     Case(
         name="of two Primary members one has missed the last bootstrap",
@@ -105,13 +105,13 @@ VOTE = [
         ),
         verdict="park",
         winner="g2",
-        says=("that the others do not have",),
+        messages=("that the others do not have",),
     ),
     Case(
         name="two of the view in two branches, each with data of its own",
         answers=(crashed("g1", 40, lineage="12/ab"), crashed("g2", 20), crashed("g3", 10)),
         verdict="park",
-        says=("g1", "g2", "have diverged"),
+        messages=("g1", "g2", "have diverged"),
     ),
     Case(
         name="one has bootstrapped, and the others have not followed yet",

@@ -10,14 +10,16 @@ SILENT = [
         name="one of the view is silent",
         answers=(crashed("g1", 50), crashed("g2", 50)),
         verdict="park",
-        says=("g3", "may hold newer transactions"),
+        messages=("g3", "may hold newer transactions"),
     ),
-    Case(name="two of the view are silent", answers=(crashed("g1", 50),), verdict="park", says=("g2", "g3")),
+    Case(
+        name="two of the view are silent", answers=(crashed("g1", 50),), verdict="park", messages=("g2", "g3")
+    ),
     Case(
         name="safe_to_bootstrap is not trusted",
         answers=(crashed("g1", 50, safe=1), crashed("g2", 50)),
         verdict="park",
-        says=("g3",),
+        messages=("g3",),
     ),
     Case(
         name="a silent one that only an older view names does not count",
@@ -28,19 +30,19 @@ SILENT = [
         name="a stale view of our own does not free us from the newer one",
         answers=(crashed("g1", 50, view=("g1",), view_seqno=3), crashed("g2", 49)),
         verdict="park",
-        says=("g3",),
+        messages=("g3",),
     ),
     Case(
         name="the newest view is known to a member without data alone",
         answers=(crashed("g1", 50, view=("g1",), view_seqno=3), null("g2")),
         verdict="park",
-        says=("g3",),
+        messages=("g3",),
     ),
     Case(
         name="a view whose place is unknown counts on top",
         answers=(crashed("g1", 50, view=("g1",), view_seqno=30), crashed("g2", 49, view_seqno=-1)),
         verdict="park",
-        says=("g3",),
+        messages=("g3",),
     ),
     Case(
         name="two views at one place count together",
@@ -49,13 +51,13 @@ SILENT = [
             crashed("g2", 49, view=("g2", "g3"), view_seqno=30),
         ),
         verdict="park",
-        says=("g3",),
+        messages=("g3",),
     ),
     Case(
         name="nobody knows any view",
         answers=(Answer(member="g1", seqno=50), Answer(member="g2", seqno=50)),
         verdict="park",
-        says=("no reachable member knows the last Primary view",),
+        messages=("no reachable member knows the last Primary view",),
     ),
     Case(
         name="nobody knows any view, and the operator consents to this very position",
@@ -72,7 +74,7 @@ SILENT = [
         name="consent does not make up for a silent member of a known view",
         answers=(crashed("g1", 50, consent=f"{UUID_A}:50"), crashed("g2", 50)),
         verdict="park",
-        says=("g3",),
+        messages=("g3",),
     ),
     Case(
         name="who answers from two places is not heard",
@@ -83,7 +85,7 @@ SILENT = [
             crashed("g3", 60, epoch="fedcba98"),
         ),
         verdict="park",
-        says=("g3", "two places"),
+        messages=("g3", "two places"),
     ),
     Case(
         name="one start heard at two addresses is one member",
@@ -99,7 +101,7 @@ SILENT = [
             crashed("g3", 50),
         ),
         verdict="wait",
-        says=("another container",),
+        messages=("another container",),
     ),
     Case(
         name="an answer that makes no sense is silence",
@@ -109,7 +111,7 @@ SILENT = [
             "answer member=g3 epoch=0123456789abcdef phase=parked",
         ),
         verdict="park",
-        says=("g3",),
+        messages=("g3",),
     ),
 ]
 
@@ -132,7 +134,7 @@ ABSENT = [
         answers=(crashed("g1", 51), crashed("g2", 50)),
         absent=("g4",),
         verdict="park",
-        says=("g3",),
+        messages=("g3",),
     ),
     Case(
         name="declared absent, but it answers and has more",
@@ -164,7 +166,7 @@ ABSENT = [
         me="g4",
         absent=("g3",),
         verdict="park",
-        says=("declared absent",),
+        messages=("declared absent",),
     ),
     Case(
         name="without data, absence of the others is no bootstrap permit",

@@ -26,7 +26,7 @@ def test_the_member_at_the_joiners_address(shell: Shell, views: list[str], holde
 
 
 #: One check per second; the transfer with PID 7 lasts until it is killed.
-LOOKS = """
+POLLS = """
 current_joiner="" result=""
 declare -A joiner_of=() gone_since=() term_sent=()
 donor_transfers() {{ echo "7 {address}"; }}
@@ -43,7 +43,7 @@ HERE, LEFT, AGAIN = f"{US},{JOINER}\\n", f"{US}\\n{US},{JOINER}\\n", f"{US},{BAC
 
 
 @pytest.mark.parametrize(
-    ("looks", "ends"),
+    ("polls", "ends"),
     [
         ([HERE] * 20, []),
         ([HERE] * 5 + [LEFT] * 4, ["TERM after 8 s"]),
@@ -54,15 +54,15 @@ HERE, LEFT, AGAIN = f"{US},{JOINER}\\n", f"{US}\\n{US},{JOINER}\\n", f"{US},{BAC
         ([HERE] * 5 + [LEFT] * 8, ["TERM after 8 s", "KILL after 11 s", "KILL after 12 s"]),
     ],
 )
-def test_when_a_transfer_is_aborted(shell: Shell, looks: list[str], ends: list[str]) -> None:
-    output = shell.run(LOOKS.format(address="10.0.0.3"), stdin="".join(f"{look}\n" for look in looks))
+def test_when_a_transfer_is_aborted(shell: Shell, polls: list[str], ends: list[str]) -> None:
+    output = shell.run(POLLS.format(address="10.0.0.3"), stdin="".join(f"{poll}\n" for poll in polls))
     assert [line for line in output.splitlines() if " after " in line] == ends
 
 
 def test_an_address_that_no_member_ever_had_proves_nothing(shell: Shell) -> None:
     """The user's own wsrep_sst_receive_address."""
-    looks = "".join(f"{look}\n" for look in [HERE] * 5 + [LEFT] * 20)
-    assert shell.run(LOOKS.format(address="192.0.2.7"), stdin=looks) == ""
+    polls = "".join(f"{poll}\n" for poll in [HERE] * 5 + [LEFT] * 20)
+    assert shell.run(POLLS.format(address="192.0.2.7"), stdin=polls) == ""
 
 
 #: A server, and the script of a transfer that waits for its connection.

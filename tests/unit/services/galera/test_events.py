@@ -37,7 +37,7 @@ def test_which_member_runs_the_events(shell: Shell, runner: str, wanted: str, vi
 
 
 @pytest.mark.parametrize(
-    ("flavor", "file", "help_says", "option", "noted"),
+    ("flavor", "file", "help_text", "option", "noted"),
     [
         ("flavor", "[mysqld]\nmax_connections=77\n", "never asked", "", "OFF"),
         ("flavor", "[mysqld]\nevent-sched\n", "event-scheduler  ON", "--event-scheduler=OFF", "ON"),
@@ -53,13 +53,13 @@ def test_which_member_runs_the_events(shell: Shell, runner: str, wanted: str, vi
     ],
 )
 def test_a_server_begins_with_the_scheduler_off_where_it_would_be_on(
-    shell: Shell, tmp_path: Path, flavor: str, file: str, help_says: str, option: str, noted: str
+    shell: Shell, tmp_path: Path, flavor: str, file: str, help_text: str, option: str, noted: str
 ) -> None:
     """The data may be a copy of the runner's, with everything enabled."""
     shell.flavor = flavor
     (tmp_path / "conf").mkdir()
     (tmp_path / "conf" / "50-user.cnf").write_text(file)
-    shell.peers.program("mariadbd", f"echo '{help_says}'")
+    shell.peers.program("mariadbd", f"echo '{help_text}'")
     assert shell.run("scheduler_option", config_dir=str(tmp_path / "conf")) == option
     assert (shell.run_dir / "scheduler").read_text() == f"{noted}\n"
 
@@ -124,7 +124,7 @@ def test_both_flavors_have_the_same_functions() -> None:
 
 
 @pytest.mark.parametrize(
-    ("switch", "others_say", "output"),
+    ("switch", "peer_code", "output"),
     [
         (
             "ON",
@@ -137,12 +137,12 @@ def test_both_flavors_have_the_same_functions() -> None:
     ],
 )
 def test_events_are_coordinated_once_all_members_support_it(
-    shell: Shell, switch: str, others_say: str, output: list[str]
+    shell: Shell, switch: str, peer_code: str, output: list[str]
 ) -> None:
     (shell.run_dir / "view_now").write_text(f"uuid-of-history {SECOND},{FIRST}\n")
     shell.peers.program("mariadb", "echo OFF")
     done = shell.run(
-        f"scheduler_setting={switch} scheduler_state=OFF interval=1; status_of() {{ printf {others_say}; }}; "
+        f"scheduler_setting={switch} scheduler_state=OFF interval=1; status_of() {{ printf {peer_code}; }}; "
         "apply_register() { echo register; }; run_events_sql() { echo $1; }; coordinate_events",
         GALERA_MEMBER="m1",
     )

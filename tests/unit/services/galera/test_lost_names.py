@@ -66,10 +66,10 @@ def test_a_nameless_peer_outside_the_view_is_noticed_while_it_listens(peers: Fak
     first, _, three_ = acquainted(peers)
     view = ",".join(f"{UUID_B}/galera-{n}/10.0.0.{n}:0" for n in (1, 2))
     (first.run_dir / "view_now").write_text(f"{UUID_B} {view}\n")
-    look = "has_peer_outside_view && echo outside"
-    assert first.run(look) == "outside"
+    command = "has_peer_outside_view && echo outside"
+    assert first.run(command) == "outside"
     peers.cut(three_.address)
-    assert first.run(look) == ""
+    assert first.run(command) == ""
 
 
 def test_a_peer_is_forgotten_a_week_after_it_left_the_view(shell: Shell) -> None:

@@ -79,7 +79,7 @@ def calls(shell: Shell) -> list[list[str]]:
     return [call.splitlines() for call in text.split("--\n") if call]
 
 
-def says(shell: Shell, *lines: str) -> None:
+def set_output(shell: Shell, *lines: str) -> None:
     (shell.run_dir / "says").write_text("".join(f"{line}\n" for line in lines))
 
 
@@ -149,7 +149,7 @@ class TestConfiguration:
 class TestPosition:
     def test_the_position_is_read_from_the_servers_own_log(self, percona: Shell) -> None:
         with_data(percona, grastate(UUID_A, -1))
-        says(percona, f"{STAMP} [WSREP] Recovered position: {UUID_A}:1234")
+        set_output(percona, f"{STAMP} [WSREP] Recovered position: {UUID_A}:1234")
         assert percona.run(FIND) == f"position {UUID_A} 1234 0"
         (call,) = calls(percona)
         assert "--wsrep-recover" in call
@@ -165,7 +165,7 @@ class TestPosition:
     def test_newly_created_data_has_no_position_yet(self, percona: Shell) -> None:
         with_data(percona)
         (percona.data / "galera-swarm-birth").write_text("permit-1\n")
-        says(percona, f"{STAMP} [WSREP] Recovered position: {NULL}:-1")
+        set_output(percona, f"{STAMP} [WSREP] Recovered position: {NULL}:-1")
         assert percona.run(FIND) == "none - - -"
 
     def test_data_of_mariadb_is_not_touched(self, percona: Shell) -> None:
@@ -236,7 +236,7 @@ class TestInitialBootstrap:
         assert "p'q" not in words
 
 
-class TestWhatTheLogSays:
+class TestLogMessages:
     @pytest.mark.parametrize(
         ("line", "met"),
         [

@@ -80,7 +80,7 @@ def test_a_member_with_a_doubtful_view_makes_no_judgement(shell: Shell, mine: An
 
 
 #: Consecutive checks, each of which prints its result.
-LOOKS = """
+POLLS = """
 split="" split_reported=""
 stop_for_election() {{ echo left; exit; }}
 members_by_age() {{ echo 'g3 10.0.0.3'; }}
@@ -97,8 +97,8 @@ done
 BEHIND, TORN = "behind g1 went on", "torn g1 Primary too"
 
 
-def looks(shell: Shell, *words: str, peers: str = "10.0.0.1 10.0.0.3", phases: str = "") -> list[str]:
-    script = LOOKS.format(
+def polls(shell: Shell, *words: str, peers: str = "10.0.0.1 10.0.0.3", phases: str = "") -> list[str]:
+    script = POLLS.format(
         words="\n".join(words), peers=peers, phases=phases or " ".join(["primary"] * len(words))
     )
     return shell.run(script).splitlines()
@@ -110,23 +110,23 @@ def test_a_server_is_stopped_only_after_two_equal_results(shell: Shell) -> None:
         "galera-swarm: Stopping the server to compare positions",
         "left",
     ]
-    assert looks(shell, BEHIND, BEHIND) == left
-    assert looks(shell, BEHIND) == []
-    assert looks(shell, BEHIND, "", BEHIND) == []
-    assert looks(shell, BEHIND, TORN, BEHIND) == []
-    assert looks(shell, BEHIND, BEHIND, phases="primary nonprimary") == []
+    assert polls(shell, BEHIND, BEHIND) == left
+    assert polls(shell, BEHIND) == []
+    assert polls(shell, BEHIND, "", BEHIND) == []
+    assert polls(shell, BEHIND, TORN, BEHIND) == []
+    assert polls(shell, BEHIND, BEHIND, phases="primary nonprimary") == []
 
 
 def test_an_undecidable_split_is_reported_and_both_sides_stay(shell: Shell) -> None:
     output = "galera-swarm: split brain: g1 Primary too [v1 split-brain]"
-    assert looks(shell, TORN, TORN, TORN) == [output]
-    assert looks(shell, TORN, TORN, "", TORN, TORN) == [output, output], "another one, later"
+    assert polls(shell, TORN, TORN, TORN) == [output]
+    assert polls(shell, TORN, TORN, "", TORN, TORN) == [output, output], "another one, later"
 
 
 def test_no_peer_is_queried_while_all_are_in_the_view(shell: Shell) -> None:
-    assert looks(shell, BEHIND, BEHIND, peers="10.0.0.3") == []
+    assert polls(shell, BEHIND, BEHIND, peers="10.0.0.3") == []
     assert (shell.run_dir / "asked_count").read_text() == ""
-    assert looks(shell, BEHIND, "") == []
+    assert polls(shell, BEHIND, "") == []
     assert (shell.run_dir / "asked_count").read_text() == "asked\nasked\n"
 
 
@@ -138,7 +138,7 @@ def test_peers_outside_are_judged_by_one_view_even_if_it_changes_meanwhile(shell
 
 
 @pytest.mark.parametrize(
-    ("sizes", "outside", "looked"),
+    ("sizes", "outside", "polled"),
     [
         ("3 3 3 3 3 3 3", "", "1 6"),
         ("3 3 2 2 2 3 3", "", "1 3 4 5"),
@@ -148,7 +148,7 @@ def test_peers_outside_are_judged_by_one_view_even_if_it_changes_meanwhile(shell
     ids=["all are there", "one is away for a while", "one came and went", "one comes into sight"],
 )
 def test_a_member_that_misses_no_peer_looks_less_often(
-    shell: Shell, sizes: str, outside: str, looked: str
+    shell: Shell, sizes: str, outside: str, polled: str
 ) -> None:
     output = shell.run(
         f"""split="" look=0; exec 3>&1; query_all_peers() {{ :; }}; classify_split() {{ cat >/dev/null; }}
@@ -162,4 +162,4 @@ def test_a_member_that_misses_no_peer_looks_less_often(
             check_split_brain primary
         done"""
     )
-    assert output.split() == looked.split()
+    assert output.split() == polled.split()

@@ -20,7 +20,7 @@ SILENCES = [
 ]
 
 #: Uses a fake clock, and no answer times out.
-LOOKS = """
+POLLS = """
 unresponsive_timeout=60 unresponsive_since=0 stopped=""
 stop_for_election() { stopped=yes; }
 unset SECONDS
@@ -47,12 +47,12 @@ def was_primary(shell: Shell) -> Shell:
     return shell
 
 
-def looks(shell: Shell, *phases: str, peers: str = WITHOUT_US, before: str = "") -> str:
+def polls(shell: Shell, *phases: str, peers: str = WITHOUT_US, before: str = "") -> str:
     """The result of a check every twenty seconds in these phases, with this answer from the peers.
 
     A number in place of a phase skips that many more seconds without a check.
     """
-    return shell.run(before + LOOKS.replace("{phases}", " ".join(phases)).replace("{peers}", peers))
+    return shell.run(before + POLLS.replace("{phases}", " ".join(phases)).replace("{peers}", peers))
 
 
 @pytest.mark.parametrize("program", ["mariadb-admin", "mysqladmin"])
@@ -61,7 +61,7 @@ def test_any_error_from_the_server_counts_as_an_answer(
     was_primary: Shell, peers: FakePeers, answer: str, program: str
 ) -> None:
     peers.program(program, answer)
-    assert looks(was_primary, *LONG) == "stopped="
+    assert polls(was_primary, *LONG) == "stopped="
 
 
 @pytest.mark.parametrize("silence", SILENCES)
@@ -69,8 +69,8 @@ def test_an_evicted_server_is_restarted_after_a_minute_without_an_answer(
     was_primary: Shell, peers: FakePeers, silence: str
 ) -> None:
     peers.program("mariadb-admin", silence)
-    assert looks(was_primary, *["primary"] * 3) == "stopped="
-    output = looks(was_primary, "primary", "nonprimary", "primary", "primary")
+    assert polls(was_primary, *["primary"] * 3) == "stopped="
+    output = polls(was_primary, "primary", "nonprimary", "primary", "primary")
     assert output.splitlines()[-1] == "stopped=yes"
     assert "has not answered SQL for 60 s (" in output
 
@@ -81,12 +81,12 @@ def test_a_server_that_is_still_in_the_view_has_ten_minutes(
 ) -> None:
     peers.program("mariadb-admin", SILENCES[0])
     nearly = [*["primary"] * 5, "480", "primary"]
-    assert looks(was_primary, *nearly, peers=output) == "stopped="
-    assert looks(was_primary, *nearly, "primary", peers=output).splitlines()[-1] == "stopped=yes"
+    assert polls(was_primary, *nearly, peers=output) == "stopped="
+    assert polls(was_primary, *nearly, "primary", peers=output).splitlines()[-1] == "stopped=yes"
 
 
 def test_without_a_client_nothing_is_known_of_the_server(was_primary: Shell) -> None:
-    assert looks(was_primary, *LONG, before="program() { return 1; }\n") == "stopped="
+    assert polls(was_primary, *LONG, before="program() { return 1; }\n") == "stopped="
 
 
 @pytest.mark.parametrize(
@@ -94,7 +94,7 @@ def test_without_a_client_nothing_is_known_of_the_server(was_primary: Shell) -> 
 )
 def test_a_stopping_server_is_left_alone(was_primary: Shell, peers: FakePeers, phases: list[str]) -> None:
     peers.program("mariadb-admin", SILENCES[0])
-    assert looks(was_primary, *phases) == "stopped="
+    assert polls(was_primary, *phases) == "stopped="
 
 
 def test_an_answer_in_between_restarts_the_minute(
@@ -102,13 +102,13 @@ def test_an_answer_in_between_restarts_the_minute(
 ) -> None:
     turn = tmp_path / "turn"
     peers.program("mariadb-admin", f"echo >>{turn}; [[ $(wc -l <{turn}) == 3 ]] || exit 124")
-    assert looks(was_primary, *["primary"] * 6) == "stopped="
+    assert polls(was_primary, *["primary"] * 6) == "stopped="
 
 
 def test_a_server_that_was_never_primary_may_still_be_receiving_data(shell: Shell, peers: FakePeers) -> None:
     peers.program("mariadb-admin", SILENCES[0])
     phases = [phase.replace("primary", "joining") for phase in LONG]
-    assert looks(shell, *phases) == "stopped="
+    assert polls(shell, *phases) == "stopped="
 
 
 @pytest.mark.parametrize(

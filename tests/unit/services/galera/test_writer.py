@@ -105,7 +105,7 @@ def test_a_leaving_load_balancer_has_only_its_own_sessions_closed(shell: Shell) 
 
 
 @pytest.mark.parametrize(
-    ("before", "looks", "words"),
+    ("before", "polls", "words"),
     [
         (None, ["late"], ["no"]),
         ("yes Synced", ["late"], ["yes"]),
@@ -120,7 +120,7 @@ def test_a_leaving_load_balancer_has_only_its_own_sessions_closed(shell: Shell) 
     ],
 )
 def test_one_late_poll_is_tolerated_and_a_full_member_is_healthy(
-    shell: Shell, before: str | None, looks: list[str], words: list[str]
+    shell: Shell, before: str | None, polls: list[str], words: list[str]
 ) -> None:
     if before:
         (shell.run_dir / "serves").write_text(f"{time.time_ns() // 1000} {before}\n")
@@ -132,8 +132,8 @@ def test_one_late_poll_is_tolerated_and_a_full_member_is_healthy(
     }
     shell.peers.program("mariadb", 'cat "$run_dir/sql-output"')
     found = []
-    for look in looks:
-        (shell.run_dir / "sql-output").write_text(output[look])
+    for poll in polls:
+        (shell.run_dir / "sql-output").write_text(output[poll])
         shell.run(
             "trap '' PIPE; update_health_cache", proc_dir=str(shell.run_dir)
         )  # as health_poll_loop has it
