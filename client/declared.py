@@ -92,11 +92,11 @@ def declared_in(resources: Sequence[Mapping[str, Any]]) -> Declared:
         )
         found.databases.extend(sorted({*kept.get("declaredDatabases", ())} - {*found.databases}))
     # The number in such a service's spec is stale.
-    seats = [
+    services_of_members = [
         resource["inputs"]["service"]
         for resource in resources
         if resource["type"].endswith("/galera:MemberSeat")
     ]
-    for name in seats:
-        found.services[name] = seats.count(name)
+    for name in services_of_members:
+        found.services[name] = services_of_members.count(name)
     return found

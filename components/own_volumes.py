@@ -10,7 +10,7 @@ _PINNED = f"node.labels.{SERVER_LABEL}=="
 
 def guard_volumes(args: SwarmServiceArgs, settings: Settings) -> None:
     """Raises RunError if the service could lose its volumes. Only warns if it is deployed like that."""
-    if args.everywhere or args.seats:
+    if args.everywhere or args.labelled_nodes:
         return
     deployed_on, mounted = _deployed(args.service_name, settings)
     for volume in (volume.name for volume in args.volumes if volume.is_local and not volume.disposable):

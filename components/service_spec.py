@@ -43,7 +43,7 @@ class Port:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Seats:
+class LabelledNodes:
     """The servers that a service may run on, with at most one task on each.
 
     label: the node label that marks them. The resource that sets it also scales the service.
@@ -61,7 +61,7 @@ class SwarmServiceArgs:
     service_name: the name in the swarm and in its DNS.
     server: hostname of the one server it is pinned to; None lets the swarm choose.
     avoids: hostname of a server that the swarm must not choose.
-    seats: the servers it may run on, which another resource labels; `replicas` is then ignored.
+    labelled_nodes: the servers it may run on, which another resource labels; `replicas` is then ignored.
     everywhere: one task on every server, also on those that join later; `replicas` is then ignored.
     network_id: id of the overlay network (never its name: that replaces the service after a refresh).
     extra_network_ids: further overlay networks, on which it has only its own name.
@@ -94,7 +94,7 @@ class SwarmServiceArgs:
     env: Mapping[str, pulumi.Input[str]] = field(default_factory=dict)
     server: str | None = None
     avoids: str | None = None
-    seats: Seats | None = None
+    labelled_nodes: LabelledNodes | None = None
     everywhere: bool = False
     replicas: int = 1
     aliases: Sequence[str] = ()
@@ -113,6 +113,11 @@ class SwarmServiceArgs:
     readiness: ReadinessCheck | None = None
     proof: ReadinessCheck | None = None  # The former name of `readiness`.
     before_repair: Callable[[], None] | None = None
+    seats: LabelledNodes | None = None  # The former name of `labelled_nodes`.
+
+    def __post_init__(self) -> None:
+        if self.seats and not self.labelled_nodes:
+            object.__setattr__(self, "labelled_nodes", self.seats)
 
 
 def endpoint_spec(args: SwarmServiceArgs) -> docker.ServiceEndpointSpecArgs:
@@ -136,8 +141,8 @@ def task_spec(args: SwarmServiceArgs) -> docker.ServiceTaskSpecArgs:
     constraints = [f"node.labels.{SERVER_LABEL}=={args.server}"] if args.server else []
     if args.avoids:
         constraints.append(f"node.labels.{SERVER_LABEL}!={args.avoids}")
-    if args.seats:
-        constraints.append(f"node.labels.{args.seats.label}==yes")
+    if args.labelled_nodes:
+        constraints.append(f"node.labels.{args.labelled_nodes.label}==yes")
     return docker.ServiceTaskSpecArgs(
         container_spec=_container_spec(args),
         networks_advanceds=[
@@ -148,7 +153,7 @@ def task_spec(args: SwarmServiceArgs) -> docker.ServiceTaskSpecArgs:
             ),
         ],
         placement=docker.ServiceTaskSpecPlacementArgs(
-            constraints=constraints, max_replicas=1 if args.seats else None
+            constraints=constraints, max_replicas=1 if args.labelled_nodes else None
         ),
         resources=docker.ServiceTaskSpecResourcesArgs(
             limits=docker.ServiceTaskSpecResourcesLimitsArgs(memory_bytes=args.memory_mb * 1024 * 1024)

@@ -13,14 +13,16 @@ from components.container_parts import Health as Health
 from components.container_parts import Volume as Volume
 from components.service_spec import RESTART_POLICY, endpoint_spec, task_spec
 from components.service_spec import SERVER_LABEL as SERVER_LABEL
+from components.service_spec import LabelledNodes as LabelledNodes
 from components.service_spec import Port as Port
-from components.service_spec import Seats as Seats
 from components.service_spec import SwarmServiceArgs as SwarmServiceArgs
 from components.service_spec import spec_digest as spec_digest
 from providers.revisions import Revisions
 from providers.swarm import Proof as Proof
 from providers.swarm import ReadinessCheck as ReadinessCheck
 from providers.swarm import RunningService, RunningServiceArgs, TaskCount, TaskCountArgs
+
+Seats = LabelledNodes  # The former name.
 
 _ROLLING: dict[str, Any] = {
     "parallelism": 1,
@@ -51,8 +53,8 @@ class SwarmService(pulumi.ComponentResource):
         super().__init__("galera-swarm:swarm:Service", name, None, opts)
         digest = spec_digest(args)
         replicas = self._replicas(name, args, digest)
-        # With seats, a refresh finds a different number of replicas although no setting has changed.
-        counted = {} if args.seats else {"replicas": replicas}
+        # On labelled nodes, a refresh finds another number of replicas although no setting has changed.
+        counted = {} if args.labelled_nodes else {"replicas": replicas}
         self._is_changed = self._is_revised = False
         revised = self._hook(f"{name}-revised", self._note_revision) if args.before_repair else None
         revisions = Revisions(
@@ -123,15 +125,15 @@ class SwarmService(pulumi.ComponentResource):
     def _replicas(self, name: str, args: SwarmServiceArgs, digest: pulumi.Output[str]) -> pulumi.Input[int]:
         """Return the number of replicas.
 
-        With seats it is read from the swarm, since the state predates them.
+        With `labelled_nodes` it is read from the swarm: other resources scale the service, past the state.
         """
-        if args.seats is None:
+        if args.labelled_nodes is None:
             return args.replicas
         rest = json.dumps([dict(args.labels), _ROLLING, RESTART_POLICY], sort_keys=True)
         spec = digest.apply(lambda known: hashlib.sha256((known + rest).encode()).hexdigest()[:16])
         count = TaskCount(
             f"{name}-tasks",
-            TaskCountArgs(service=args.service_name, managers=args.seats.managers, spec=spec),
+            TaskCountArgs(service=args.service_name, managers=args.labelled_nodes.managers, spec=spec),
             pulumi.ResourceOptions(parent=self),
         )
         return count.tasks.apply(int)

@@ -1,6 +1,6 @@
 """A homogeneous Galera cluster: services of identical tasks, whose members find each other through etcd.
 
-Each member has a seat: a node label that lets a task of its service run on that server. Seats are added in
+Each member has a place: a server whose node label lets a task of its service run there. Places are added in
 batches, each after the previous members are Synced, and removed one at a time from the last. Swarm itself
 rolls out a change of the spec and waits for each task to be healthy, which here means Synced.
 """
@@ -30,7 +30,7 @@ from components.galera.trial import tried
 from components.galera.turns import batch_ranges
 from components.host import EngineSettings
 from components.swarm_file import SwarmFile, SwarmFileArgs
-from components.swarm_service import Health, Seats, SwarmService, SwarmServiceArgs, Volume
+from components.swarm_service import Health, LabelledNodes, SwarmService, SwarmServiceArgs, Volume
 from providers.galera import (
     AbsentMembers,
     AbsentMembersArgs,
@@ -43,7 +43,7 @@ from providers.galera import (
     RootAccountArgs,
     SyncedMember,
     SyncedMemberArgs,
-    seat_label,
+    place_label,
 )
 from providers.galera.restart_check import MemberCopies, MemberCopiesArgs
 
@@ -129,7 +129,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
         )
         hosts, tls = [place.host for place in self._places], args.cluster.tls
         certificates = self._with_etcd_certificate(tls).write_to(hosts, self) if tls else []
-        self._seat_all([*self._steady_engines([root, validated]), *certificates])
+        self._add_members([*self._steady_engines([root, validated]), *certificates])
         last = self.synced[-1]
         self.size, self.state, self.version = cluster_size(self.synced), last.state, last.version
         self.endpoints = pulumi.Output.all(*[place.host.private_ip for place in self._places]).apply(
@@ -140,23 +140,23 @@ class HomogeneousGalera(pulumi.ComponentResource):
         )
         self.register_outputs({"cluster_uuid": self.cluster_uuid, "size": self.size})
 
-    def _seat_all(self, engines: Sequence[pulumi.Resource]) -> None:
+    def _add_members(self, engines: Sequence[pulumi.Resource]) -> None:
         self.synced = []
         services = self.services = dict[str, SwarmService]()
         bootstrap: ClusterBirth | None = None
-        seat: MemberSeat | None = None
+        added: MemberSeat | None = None
         for batch in batch_ranges(len(self._places)):
             before = list(self.synced)
             for place in self._places[batch.start : batch.stop]:
                 if place.of.service not in services:
                     services[place.of.service] = self._service(place.of, [*engines, *before])
                 service = services[place.of.service]
-                seat = self._seat(place, [service, *before, *([seat] if seat else [])])
+                added = self._add_member(place, [service, *before, *([added] if added else [])])
                 if bootstrap is None:
-                    bootstrap = self._initial_bootstrap(seat)
+                    bootstrap = self._initial_bootstrap(added)
                     self.cluster_uuid = bootstrap.cluster_uuid
                 self.synced.append(
-                    self._readiness_check(place, service, bootstrap, [seat, self._absent, *before])
+                    self._readiness_check(place, service, bootstrap, [added, self._absent, *before])
                 )
 
     def _with_etcd_certificate(self, tls: MemberTls) -> MemberTls:
@@ -236,7 +236,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
                 **({} if of.volume else {"GALERA_STORAGE": "ephemeral"}),
                 **({"GALERA_ETCD": args.etcd.endpoints} if args.etcd else {}),
             },
-            seats=Seats(label=seat_label(of.service), managers=args.cluster.managers),
+            labelled_nodes=LabelledNodes(label=place_label(of.service), managers=args.cluster.managers),
             network_id=args.cluster.network_id,
             search_domains=args.cluster.search_domains,
             aliases=[f"{args.cluster.name}-members"],
@@ -248,7 +248,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
             memory_mb=args.cluster.memory_mb,
         )
 
-    def _seat(self, place: Place, before: Sequence[pulumi.Resource]) -> MemberSeat:
+    def _add_member(self, place: Place, before: Sequence[pulumi.Resource]) -> MemberSeat:
         args = self._args
         first = args.services[0]
         staying = [
@@ -259,7 +259,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
             MemberSeatArgs(
                 managers=args.cluster.managers,
                 service=place.of.service,
-                label=seat_label(place.of.service),
+                label=place_label(place.of.service),
                 node_id=place.host.node_id,
                 hostname=place.host.hostname,
                 rank=place.rank,
@@ -283,7 +283,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
             for place in self._places
         ]
 
-    def _initial_bootstrap(self, seat: MemberSeat) -> ClusterBirth:
+    def _initial_bootstrap(self, added: MemberSeat) -> ClusterBirth:
         args = self._args
         return ClusterBirth(
             f"{self._name}-birth",
@@ -295,7 +295,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
             ),
             pulumi.ResourceOptions(
                 parent=self,
-                depends_on=[seat, *(resource for place in self._places for resource in place.host.ready)],
+                depends_on=[added, *(resource for place in self._places for resource in place.host.ready)],
             ),
         )
 

@@ -1,15 +1,15 @@
-"""The seats of a homogeneous cluster. A seat is a server on which one task of a service may run."""
+"""The places of a homogeneous cluster. A place is a server on which one task of a service may run."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
 
 from components.infrastructure import ServiceHost
-from providers.galera import seated_name
+from providers.galera import member_name
 
 
 @dataclass(frozen=True, kw_only=True)
 class MemberService:
-    """One service of the cluster. hosts: its seats, the first one first. volume: None for ephemeral data."""
+    """One service of the cluster. hosts: its servers, in order. volume: None for ephemeral data."""
 
     service: str
     port: int
@@ -19,7 +19,7 @@ class MemberService:
 
 @dataclass(frozen=True, kw_only=True)
 class Place:
-    """A seat and its service (`of`). rank: its position among that service's seats, from 1."""
+    """A server (`host`) of a service (`of`). rank: its position among the service's servers, from 1."""
 
     of: MemberService
     host: ServiceHost
@@ -27,11 +27,11 @@ class Place:
 
     @property
     def member(self) -> str:
-        return seated_name(self.of.service, self.host.hostname)
+        return member_name(self.of.service, self.host.hostname)
 
 
 def places_of(services: Sequence[MemberService]) -> list[Place]:
-    """Return all seats, in the order in which they are filled."""
+    """Return all places, in the order in which they are filled."""
     return [
         Place(of=service, host=host, rank=rank)
         for service in services

@@ -9,7 +9,7 @@ from providers.galera.sql import values
 from providers.ssh import Session
 from providers.swarm.docker_view import CLUSTER_LABEL, READ_SECONDS, nodes, wanted_tasks
 from providers.swarm.election import must_when_led
-from providers.swarm.task_count import seat_label as seat_label
+from providers.swarm.task_count import place_label as place_label
 
 if TYPE_CHECKING:
     from providers.galera.sql import SqlConnection
@@ -45,7 +45,7 @@ class SqlView:
         return self.state == "Synced" and self.component == "Primary" and self.is_ready
 
 
-def seated_name(service: str, server: str) -> str:
+def member_name(service: str, server: str) -> str:
     """Return the name of a member of a shared service. It is named after its server, which holds its data."""
     return f"{service}-{server}"
 
@@ -66,28 +66,28 @@ def expected_size(manager: Session, cluster: str, absent: Sequence[str]) -> int:
     """Return the cluster size that its services imply, without the members listed as absent.
 
     A pinned service counts as at least one, since a member that was stopped by hand is still a member. A
-    service with seats ("max 1 per node") counts its tasks, but no more than its seats: a replacement server
-    gets its seat only after the remaining members have passed their readiness checks.
+    shared service ("max 1 per node") counts its tasks, but no more than its labelled nodes: a new server
+    gets its label only after the remaining members have passed their readiness checks.
     """
     services = _listed(manager, cluster, "{{.Name}} {{.Replicas}}", "counting the members' services")
     pinned: dict[str, int] = {}
-    seated: dict[str, int] = {}
+    shared: dict[str, int] = {}
     for service, *words in map(str.split, services):
         tasks = wanted_tasks("".join(words[:1]))
         if "(max" in words:
-            seated[service] = tasks
+            shared[service] = tasks
         else:
             pinned[service] = max(1, tasks)
     gone = {name for name in absent for service in pinned if f"{name}-".startswith(f"{service}-")}
-    return max(1, sum(pinned.values()) - len(gone) + _seated_size(manager, seated, absent))
+    return max(1, sum(pinned.values()) - len(gone) + _shared_size(manager, shared, absent))
 
 
-def _seated_size(manager: Session, services: Mapping[str, int], absent: Sequence[str]) -> int:
-    """Return the number of members in services with seats, given each service's number of tasks."""
+def _shared_size(manager: Session, services: Mapping[str, int], absent: Sequence[str]) -> int:
+    """Return the number of members in shared services, given each service's number of tasks."""
     known = nodes(manager) if services else []
     size = 0
     for service, tasks in services.items():
-        names = {seated_name(service, node.server) for node in known if seat_label(service) in node.labels}
+        names = {member_name(service, node.server) for node in known if place_label(service) in node.labels}
         size += min(tasks, len(names)) - len(names & {*absent})
     return size
 
@@ -169,3 +169,6 @@ def data_kilobytes(server: Session, container: str) -> int:
         timeout_seconds=READ_SECONDS,
     )
     return int(done.stdout.strip()) if done.stdout.strip().isdigit() else 0
+
+
+seat_label, seated_name = place_label, member_name  # The former names.

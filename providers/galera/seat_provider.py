@@ -1,7 +1,9 @@
-"""Scales a service of several members one member at a time. A seat is a labelled node and one task.
+"""Scales a service of several members one member at a time, by labelling a node and adding a task.
 
 Scaled down by two, the swarm would stop two members of its own choice at once. Here the label selects the
-member, which leaves gracefully, and the others must be Synced before the next seat is removed.
+member, which leaves gracefully, and the others must be Synced before the next one is removed.
+
+Such a node is a member's place. The names that states and node labels have stored call it a seat.
 """
 
 import shlex
@@ -40,8 +42,8 @@ class MemberSeatArgs:
 
     managers: the servers of the swarm's managers, tried in this order.
     service: its name in the swarm. label: the node label that its placement constraint requires.
-    node_id: the ID of the seat's swarm node. hostname: its name, for messages.
-    rank: 1 for the first seat of the service, and so on; the service has at least that many tasks.
+    node_id: the ID of the server's swarm node. hostname: its name, for messages.
+    rank: 1 for the first place of the service, and so on; the service has at least that many tasks.
     cluster_name: the value of the label `galera-swarm.cluster` on all member services.
     survivors: the servers of the members that remain when this one is removed. port: their SQL port.
     password: the root password; a secret.
@@ -64,29 +66,29 @@ class MemberSeatArgs:
 
 
 class MemberSeatProvider(StatelessProvider):
-    """Each seat of a service depends on the previous one, so they are added and removed one at a time."""
+    """Each place of a service depends on the previous one, so they are added and removed one at a time."""
 
     INPUTS: ClassVar = inputs_of(MemberSeatArgs)
     COMPARED: ClassVar = all_but(INPUTS, "hostname", "rank", "cluster_name", "timeout_seconds")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         """Label the node and scale the service up. Safe to repeat."""
-        _seat(props, is_first=whole(props, "rank") == 1)
+        _add_member(props, is_first=whole(props, "rank") == 1)
         return CreateResult(f"{props['service']}-on-{props['hostname']}", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         """Label the node again, since it or the SSH settings may have changed."""
-        _seat(_news, is_first=False)
+        _add_member(_news, is_first=False)
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Report the seat as gone if the node does not carry the label any more."""
+        """Report the resource as gone if the node does not carry the label any more."""
         try:
             with any_manager(props["managers"], patience_seconds=1.0) as (manager, _):
-                seated = {node.node_id for node in nodes(manager) if str(props["label"]) in node.labels}
+                labelled = {node.node_id for node in nodes(manager) if str(props["label"]) in node.labels}
         except (SwarmError, SshError) as exc:
             return self.unseen(id_, props, exc)
-        return self.found(id_, props) if props["node_id"] in seated else gone()
+        return self.found(id_, props) if props["node_id"] in labelled else gone()
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
         """Remove the member, and wait until the others are Synced without it.
@@ -98,7 +100,7 @@ class MemberSeatProvider(StatelessProvider):
         if survivors:
             _await_rest(_props, patience, leaving=1)
         with any_manager(_props["managers"], patience_seconds=MANAGER_SECONDS) as (manager, _):
-            _unseat(manager, _props, patience)
+            _remove_member(manager, _props, patience)
         if survivors:
             _await_rest(_props, patience, leaving=0)
 
@@ -110,7 +112,7 @@ class MemberSeat(ResourceOf[MemberSeatArgs], module="galera", name="MemberSeat")
     SECRET_INPUTS = ("password",)
 
 
-def _seat(props: Mapping[str, Any], *, is_first: bool) -> None:
+def _add_member(props: Mapping[str, Any], *, is_first: bool) -> None:
     service, label = str(props["service"]), str(props["label"])
     with any_manager(props["managers"], patience_seconds=MANAGER_SECONDS) as (manager, _):
         for node in nodes(manager):
@@ -123,7 +125,7 @@ def _seat(props: Mapping[str, Any], *, is_first: bool) -> None:
             _scale(manager, service, whole(props, "rank"))
 
 
-def _unseat(manager: Session, props: Mapping[str, Any], patience: Patience) -> None:
+def _remove_member(manager: Session, props: Mapping[str, Any], patience: Patience) -> None:
     """Remove the label first, so that this member is the one to stop. Then drop the unplaceable task."""
     service, label = str(props["service"]), str(props["label"])
     for node in nodes(manager):
@@ -137,9 +139,9 @@ def _unseat(manager: Session, props: Mapping[str, Any], patience: Patience) -> N
     try:
         # A task that outlasts the timeout is stopped by scaling down.
         patience.until(poll, who=service, gives_up=lambda _: None)
-        seats = sum(label in node.labels for node in nodes(manager))
-        if replicas(manager, service) > seats:
-            _scale(manager, service, seats)
+        labelled = sum(label in node.labels for node in nodes(manager))
+        if replicas(manager, service) > labelled:
+            _scale(manager, service, labelled)
     except CommandFailedError as exc:
         if "no such service" not in str(exc).lower():
             raise

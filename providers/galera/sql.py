@@ -233,8 +233,7 @@ def execute(
     patience.until(attempt, who=who, gives_up=give_up, passing=(NoSqlError, SqlBusyError))
 
 
-#: The former name, which users' programs may import.
-say = execute
+say = execute  # The former name, which users' programs may import.
 
 
 def _accepted_password(server: Session, port: int, password: str) -> str:

@@ -77,10 +77,8 @@ class TaskCount(ResourceOf[TaskCountArgs], module="swarm", name="TaskCount"):
     PROVIDER = TaskCountProvider
 
 
-def seat_label(service: str) -> str:
-    """Return the node label that marks the seats of a service: the servers that may run one of its
-    members.
-    """
+def place_label(service: str) -> str:
+    """Return the node label that marks the servers on which a service may run its members."""
     return f"galera-swarm.seat.{service}"
 
 
@@ -93,8 +91,8 @@ def _counted(props: dict[str, Any], *, is_new: bool = False) -> dict[str, Any]:
             timeout_seconds=PATIENCE_SECONDS,
         )
         if not is_new and props["service"] not in listing.split():  # removed by hand: all have to return
-            seats = sum(seat_label(props["service"]) in node.labels for node in nodes(manager))
-            return {**props, "tasks": max(1, seats)}
+            labelled = sum(place_label(props["service"]) in node.labels for node in nodes(manager))
+            return {**props, "tasks": max(1, labelled)}
     return {**props, "tasks": tasks_of(listing, str(props["service"]))}
 
 

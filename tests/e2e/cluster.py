@@ -21,7 +21,7 @@ PATIENCE_SECONDS = 180.0
 class Member:
     """One member, its server, and the container that is that server.
 
-    seat: the swarm node label that places a task of a shared service there; none if it has its own service.
+    place_label: the node label that places a task of a shared service there; None with a service of its own.
     """
 
     name: str
@@ -29,7 +29,7 @@ class Member:
     container: str
     endpoint: Endpoint
     service: str
-    seat: str | None
+    place_label: str | None
 
 
 def _nothing() -> None:
@@ -52,7 +52,7 @@ class Cluster:
             for host in outputs["access"]["hosts"]
             for member in host["members"]
         }
-        seated = outputs["database"]["mode"] == "homogeneous"
+        is_homogeneous = outputs["database"]["mode"] == "homogeneous"
         return cls(
             members=[
                 Member(
@@ -61,7 +61,7 @@ class Cluster:
                     container=node_container(hosts[endpoint.member][0]),
                     endpoint=endpoint,
                     service=hosts[endpoint.member][1],
-                    seat=f"galera-swarm.seat.{hosts[endpoint.member][1]}" if seated else None,
+                    place_label=f"galera-swarm.seat.{hosts[endpoint.member][1]}" if is_homogeneous else None,
                 )
                 for endpoint in endpoints_of(outputs)
             ],
@@ -217,11 +217,11 @@ def _switched(member: Member, *, on: bool) -> str:
     A service that already has that replica count is left alone: an update would make the swarm forget a task
     that waits for its server (moby/moby#53722).
     """
-    if member.seat is None:
+    if member.place_label is None:
         wanted, number = int(on), "{{.Spec.Mode.Replicated.Replicas}}"
         has_it = f"[ \"$(docker service inspect --format '{number}' {member.service})\" = {wanted} ]"
         return f"{{ {has_it} || docker service scale --detach {member.service}={wanted}; }}"
-    change = f"--label-add {member.seat}=yes" if on else f"--label-rm {member.seat}"
+    change = f"--label-add {member.place_label}=yes" if on else f"--label-rm {member.place_label}"
     return f"docker node update {change} {member.hostname}"
 
 

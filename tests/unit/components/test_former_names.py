@@ -10,6 +10,8 @@ import pytest
 
 from components.ground import Ground, ServiceHost
 from components.stack import Onlooker, PlanCallback, deploy
+from components.swarm_service import Seats, SwarmServiceArgs
+from providers import galera
 from providers.patience import Patience
 from providers.pki import ExpiryLooks
 from providers.ssh import Login
@@ -75,6 +77,21 @@ def test_functions_that_took_ground_still_accept_it(name: str) -> None:
     others = dict.fromkeys(inspect.signature(declare).parameters.keys() - {"infra"}, FakeArgument())
     with pytest.raises(ArgumentUsedError):
         run(lambda: declare(ground=FakeArgument(), **others))
+
+
+def test_a_service_accepts_seats() -> None:
+    nodes = Seats(label="app", managers=[])
+    assert (
+        SwarmServiceArgs(service_name="app", image="app", network_id="id", seats=nodes).labelled_nodes
+        == nodes
+    )
+    assert galera.seat_label("app") == "galera-swarm.seat.app"
+    assert galera.seated_name("galera", "db-1") == "galera-db-1"
+
+
+def test_patience_accepts_saw() -> None:
+    patience = Patience(60)
+    assert [patience.saw("rows", count) for count in (1, 1, 2)] == [False, False, True]
 
 
 def test_login_accepts_the_former_keyword() -> None:

@@ -87,7 +87,7 @@ def test_a_stack_from_before_revisions_is_given_them_and_nothing_else_changes(
     assert {what.split(" ")[0]: how for what, how in touched(after).items()} == {REVISIONS: "create"}
 
 
-def test_how_many_tasks_follow_from_the_seats_is_no_revision(stacks: Stacks, before: FakeEngine) -> None:
+def test_how_many_tasks_follow_from_the_places_is_no_revision(stacks: Stacks, before: FakeEngine) -> None:
     """After a refresh it is another number than the one that the first run began with."""
     equal = stacks.deployed({"database.mode": "homogeneous", "etcd.enabled": True})
     assert set(equal[REVISIONS, "galera-revisions"].plain["now"]) == {"spec"}

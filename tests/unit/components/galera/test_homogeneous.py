@@ -1,4 +1,4 @@
-"""A homogeneous cluster: who is seated after whom, what the one service is given, and what goes first."""
+"""A homogeneous cluster: the order of its members, the spec of their service, and the order of removal."""
 
 from typing import Any
 
@@ -16,7 +16,7 @@ from tests.unit.components.stacks import (
     touched,
 )
 
-SEAT = "pulumi-python:dynamic/galera:MemberSeat"
+PLACE = "pulumi-python:dynamic/galera:MemberSeat"
 ETCD = "pulumi-python:dynamic/etcd:EtcdMember"
 
 TASKS = "pulumi-python:dynamic/swarm:TaskCount"
@@ -31,11 +31,11 @@ def environment(engine: FakeEngine, service: str) -> dict[str, str]:
 class TestOneService:
     """The spec, which nothing tells how many members there are."""
 
-    def test_one_service_with_a_seat_and_a_check_for_each_member(self, stacks: Stacks) -> None:
+    def test_one_service_with_a_place_and_a_check_for_each_member(self, stacks: Stacks) -> None:
         engine = stacks.deployed(EQUAL)
         names = [service.name for service in engine.of_type(SERVICE) if service.name.startswith("galera")]
         assert names == ["galera"]
-        assert [seat.name for seat in engine.of_type(SEAT)] == [f"galera-db-{n}-seat" for n in (1, 2, 3)]
+        assert [place.name for place in engine.of_type(PLACE)] == [f"galera-db-{n}-seat" for n in (1, 2, 3)]
         checks = [resource.name for resource in engine.of_type(SYNCED) if resource.name.endswith("-synced")]
         assert checks == [f"galera-db-{number}-synced" for number in (1, 2, 3)]
 
@@ -52,18 +52,18 @@ class TestOneService:
         def members(count: int) -> dict[str, Any]:
             return {**EQUAL, "database.members": count, "servers.count": 7}
 
-        def seats(engine: FakeEngine) -> dict[str, str]:
+        def places(engine: FakeEngine) -> dict[str, str]:
             assert f"{SERVICE} galera" not in touched(engine)
-            return {what.split(" ")[1]: how for what, how in touched(engine).items() if SEAT in what}
+            return {what.split(" ")[1]: how for what, how in touched(engine).items() if PLACE in what}
 
         three = stacks.deployed(members(3))
         seven = stacks.deployed(members(7), previous=three)
-        assert seats(seven) == {f"galera-db-{number}-seat": "create" for number in (4, 5, 6, 7)}
+        assert places(seven) == {f"galera-db-{number}-seat": "create" for number in (4, 5, 6, 7)}
         back = stacks.deployed(members(3), previous=seven)
-        assert seats(back) == {f"galera-db-{number}-seat": "delete" for number in (4, 5, 6, 7)}
+        assert places(back) == {f"galera-db-{number}-seat": "delete" for number in (4, 5, 6, 7)}
         for number in (5, 6, 7):
-            ahead = seven[SEAT, f"galera-db-{number - 1}-seat"]
-            assert ahead.urn in seven.before(seven[SEAT, f"galera-db-{number}-seat"]), "leaves before it"
+            ahead = seven[PLACE, f"galera-db-{number - 1}-seat"]
+            assert ahead.urn in seven.before(seven[PLACE, f"galera-db-{number}-seat"]), "leaves before it"
 
     def test_without_tls_the_key_to_etcd_is_a_secret_and_its_authority_is_not(self, stacks: Stacks) -> None:
         engine = stacks.deployed({**EQUAL, **NO_TLS})
@@ -76,7 +76,7 @@ class TestOneService:
         assert not engine.of_type(ETCD)
 
     def test_alone_it_grows_when_etcd_is_turned_on(self, stacks: Stacks) -> None:
-        """Its service is configured for etcd once that exists; its bootstrap, seat and volume stay the
+        """Its service is configured for etcd once that exists; its bootstrap, place and volume stay the
         same."""
         alone = {"database.mode": "homogeneous", "database.members": 1}
         before = stacks.deployed(alone)
@@ -84,8 +84,8 @@ class TestOneService:
         what = touched(grown)
         assert what[f"{SERVICE} galera"] == "update"
         assert {resource.urn for resource in grown.of_type(ETCD)} <= grown.before(grown[SERVICE, "galera"])
-        assert {name: how for name, how in what.items() if SEAT in name} == {
-            f"{SEAT} galera-db-{number}-seat": "create" for number in (2, 3)
+        assert {name: how for name, how in what.items() if PLACE in name} == {
+            f"{PLACE} galera-db-{number}-seat": "create" for number in (2, 3)
         }
         assert f"{BOOTSTRAP} galera-birth" not in what
         then, now = (
@@ -116,19 +116,19 @@ class TestOrder:
         rest = engine.before(engine[COMMAND, "db-3-settings"])
         assert engine[SYNCED, "galera-db-2-synced"].urn in rest
 
-    def test_a_seat_waits_for_earlier_batches_and_the_previous_seat(self, stacks: Stacks) -> None:
+    def test_a_place_waits_for_earlier_batches_and_the_previous_place(self, stacks: Stacks) -> None:
         engine = stacks.deployed({**EQUAL, "servers.count": 5})
-        seats = [engine[SEAT, f"galera-db-{number}-seat"] for number in range(1, 6)]
+        places = [engine[PLACE, f"galera-db-{number}-seat"] for number in range(1, 6)]
         checks = [engine[SYNCED, f"galera-db-{number}-synced"].urn for number in range(1, 6)]
         for number, earlier in ((1, 1), (2, 2), (3, 2), (4, 4)):
-            before = engine.before(seats[number])
-            assert seats[number - 1].urn in before
+            before = engine.before(places[number])
+            assert places[number - 1].urn in before
             assert [urn for urn in checks if urn in before] == checks[:earlier]
 
-    def test_the_bootstrap_follows_the_first_seat_alone(self, stacks: Stacks) -> None:
+    def test_the_bootstrap_follows_the_first_place_alone(self, stacks: Stacks) -> None:
         engine = stacks.deployed(EQUAL)
         before = engine.before(engine[BOOTSTRAP, "galera-birth"])
-        assert [seat.name for seat in engine.of_type(SEAT) if seat.urn in before] == ["galera-db-1-seat"]
+        assert [place.name for place in engine.of_type(PLACE) if place.urn in before] == ["galera-db-1-seat"]
 
     def test_engines_change_one_after_another_each_seen_steady(self, stacks: Stacks) -> None:
         engine = stacks.deployed(EQUAL)
@@ -137,17 +137,17 @@ class TestOrder:
             assert engine[SYNCED, f"galera-db-{number - 1}-steady"].urn in before
         assert engine[SYNCED, "galera-db-3-steady"].urn in engine.before(engine[SERVICE, "galera"])
 
-    def test_a_changed_spec_is_waited_for_on_every_seat(self, stacks: Stacks) -> None:
+    def test_a_changed_spec_is_waited_for_on_every_place(self, stacks: Stacks) -> None:
         before = stacks.deployed(EQUAL)
         changed = {**EQUAL, "database.myCnf": "[mariadb]\nlong_query_time = 5\n"}
         what = touched(stacks.deployed(changed, previous=before))
         assert what[f"{SERVICE} galera"] == "update"
         for number in (1, 2, 3):
             assert what[f"{SYNCED} galera-db-{number}-synced"] == "update"
-        assert not [name for name in what if SEAT in name]
+        assert not [name for name in what if PLACE in name]
 
     def test_a_change_of_the_service_is_given_the_number_of_tasks_there_are(self, stacks: Stacks) -> None:
-        """Seats change it past the engine, which remembers the number of the first start."""
+        """Places change it past the engine, which remembers the number of the first start."""
         before = stacks.deployed(EQUAL)
         counted = before[TASKS, "galera-tasks"]
         service = before[SERVICE, "galera"]

@@ -7,8 +7,8 @@ from providers.galera.member_view import (
     data_kilobytes,
     expected_size,
     own_tables,
+    place_label,
     resume_roll,
-    seat_label,
     sql_view,
 )
 from providers.ssh import CommandFailedError
@@ -74,8 +74,8 @@ def test_sql_view(
 
 
 def server(number: int, *services: str) -> Node:
-    """Return a node that is a server of the stack, with seats of these services."""
-    labels = {SERVER_LABEL: f"db-{number}", **{seat_label(service): "yes" for service in services}}
+    """Return a node that is a server of the stack, with places of these services."""
+    labels = {SERVER_LABEL: f"db-{number}", **{place_label(service): "yes" for service in services}}
     return Node(
         node_id=f"n{number}",
         hostname="h",
@@ -89,25 +89,25 @@ def server(number: int, *services: str) -> Node:
 
 
 ONE = "galera 3/3 (max 1 per node)\n"
-SEATED = [server(number, "galera") for number in (1, 2, 3)]
+LABELLED = [server(number, "galera") for number in (1, 2, 3)]
 
 
 @pytest.mark.parametrize(
     ("services", "servers", "absent", "size"),
     [
-        (ONE, SEATED, [], 3),
-        ("galera 1/3 (max 1 per node)\n", SEATED, [], 3),
+        (ONE, LABELLED, [], 3),
+        ("galera 1/3 (max 1 per node)\n", LABELLED, [], 3),
         (
             f"{ONE}galera-scale 2/2 (max 1 per node)\n",
-            [SEATED[0], server(2, "galera", "galera-scale"), server(3, "galera", "galera-scale")],
+            [LABELLED[0], server(2, "galera", "galera-scale"), server(3, "galera", "galera-scale")],
             [],
             5,
         ),
-        (f"{ONE}galera-scale 0/0 (max 1 per node)\n", SEATED, [], 3),
-        ("galera 2/3 (max 1 per node)\n", SEATED, ["galera-db-3"], 2),
-        ("galera 2/2 (max 1 per node)\n", SEATED, [], 2),
-        ("galera 2/3 (max 1 per node)\n", [*SEATED[:2], server(3)], [], 2),
-        ("galera 2/3 (max 1 per node)\n", [*SEATED[:2], server(3)], ["galera-db-3"], 2),
+        (f"{ONE}galera-scale 0/0 (max 1 per node)\n", LABELLED, [], 3),
+        ("galera 2/3 (max 1 per node)\n", LABELLED, ["galera-db-3"], 2),
+        ("galera 2/2 (max 1 per node)\n", LABELLED, [], 2),
+        ("galera 2/3 (max 1 per node)\n", [*LABELLED[:2], server(3)], [], 2),
+        ("galera 2/3 (max 1 per node)\n", [*LABELLED[:2], server(3)], ["galera-db-3"], 2),
         ("galera-1 1/1\ngalera-2 0/0\ngalera-3 0/1\n", [], [], 3),
     ],
     ids=[
@@ -116,13 +116,13 @@ SEATED = [server(number, "galera") for number in (1, 2, 3)]
         "two services",
         "a service that ends",
         "one permanently lost",
-        "a seat that is about to go",
+        "a place that is about to go",
         "a server that took another's place",
         "and the one before was named as permanently lost",
         "pinned ones",
     ],
 )
-def test_expected_size_by_tasks_and_seats(
+def test_expected_size_by_tasks_and_places(
     monkeypatch: pytest.MonkeyPatch, services: str, servers: list[Node], absent: list[str], size: int
 ) -> None:
     monkeypatch.setattr("providers.galera.member_view.nodes", lambda _: servers)

@@ -1,4 +1,4 @@
-"""Seats of a replicated service: the order in which members are added and removed."""
+"""Places of a replicated service: the order in which members are added and removed."""
 
 import re
 from collections.abc import Iterator
@@ -74,13 +74,13 @@ class FakeSwarm(Session):
     ) -> None:
         for label in labels or {}:
             self.labels[node.node_id].add(label)
-            self.done.append(f"seat {node.node_id}")
+            self.done.append(f"label {node.node_id}")
         for label in drop_labels & self.labels[node.node_id]:
             self.labels[node.node_id].discard(label)
-            self.done.append(f"unseat {node.node_id}")
+            self.done.append(f"unlabel {node.node_id}")
 
     @property
-    def seated(self) -> list[str]:
+    def labelled(self) -> list[str]:
         return [node for node, labels in self.labels.items() if LABEL in labels]
 
 
@@ -96,7 +96,7 @@ def fake(monkeypatch: pytest.MonkeyPatch, clock: FakeClock) -> FakeSwarm:
     for module in (seat_provider, member_view):
         monkeypatch.setattr(module, "nodes", lambda _: swarm.nodes())
     monkeypatch.setattr(seat_provider, "update_node", lambda _, node, **change: swarm.update(node, **change))
-    monkeypatch.setattr(seat_provider, "_any_survivor", lambda _: view(len(swarm.seated), swarm.primary))
+    monkeypatch.setattr(seat_provider, "_any_survivor", lambda _: view(len(swarm.labelled), swarm.primary))
     return swarm
 
 
@@ -133,76 +133,76 @@ def props(rank: int, **more: Any) -> dict[str, Any]:
     }
 
 
-def seat(fake: FakeSwarm, count: int) -> None:
+def add_members(fake: FakeSwarm, count: int) -> None:
     for rank in range(1, count + 1):
         MemberSeatProvider().create(props(rank))
     fake.done.clear()
 
 
-def test_seats_are_taken_one_by_one(fake: FakeSwarm) -> None:
+def test_places_are_taken_one_by_one(fake: FakeSwarm) -> None:
     for rank in (1, 2, 3):
         MemberSeatProvider().create(props(rank))
-    assert fake.done == ["seat n1", "seat n2", "scale 2", "seat n3", "scale 3"]
+    assert fake.done == ["label n1", "label n2", "scale 2", "label n3", "scale 3"]
 
 
 def test_what_was_done_is_not_done_again(fake: FakeSwarm) -> None:
-    seat(fake, 3)
+    add_members(fake, 3)
     MemberSeatProvider().create(props(2))
     assert fake.replicas == 3
     assert "scale 2" not in fake.done
 
 
-def test_a_new_service_begins_on_its_first_seat_alone(fake: FakeSwarm) -> None:
+def test_a_new_service_begins_on_its_first_place_alone(fake: FakeSwarm) -> None:
     fake.labels["n3"].add(LABEL)
     MemberSeatProvider().create(props(1))
-    assert fake.seated == ["n1"]
+    assert fake.labelled == ["n1"]
 
 
-def test_a_first_seat_that_is_made_again_unseats_nobody(fake: FakeSwarm) -> None:
-    seat(fake, 3)
+def test_a_first_place_that_is_made_again_removes_no_label(fake: FakeSwarm) -> None:
+    add_members(fake, 3)
     MemberSeatProvider().create(props(1))
-    assert fake.seated == ["n1", "n2", "n3"]
+    assert fake.labelled == ["n1", "n2", "n3"]
 
 
 def test_the_label_is_removed_before_the_service_is_scaled_down(fake: FakeSwarm) -> None:
-    seat(fake, 3)
+    add_members(fake, 3)
     fake.lag = 3
     MemberSeatProvider().delete("galera-on-db-3", props(3))
-    assert fake.done == ["unseat n3", "scale 2"]
+    assert fake.done == ["unlabel n3", "scale 2"]
 
 
 def test_no_member_is_removed_while_the_others_are_not_primary(fake: FakeSwarm) -> None:
-    seat(fake, 3)
+    add_members(fake, 3)
     fake.primary = False
     with pytest.raises(GaleraError, match=r"the member on db-3 cannot be removed: .*bring them back first"):
         MemberSeatProvider().delete("galera-on-db-3", props(3))
-    assert fake.seated == ["n1", "n2", "n3"]
+    assert fake.labelled == ["n1", "n2", "n3"]
 
 
 def test_the_last_member_is_removed_without_a_check(fake: FakeSwarm) -> None:
-    seat(fake, 1)
+    add_members(fake, 1)
     fake.primary = False
     MemberSeatProvider().delete("galera-on-db-1", props(1))
-    assert fake.done == ["unseat n1", "scale 0"]
+    assert fake.done == ["unlabel n1", "scale 0"]
 
 
-def test_a_seat_of_a_service_that_is_gone_is_given_up(fake: FakeSwarm) -> None:
-    seat(fake, 1)
+def test_a_place_of_a_service_that_is_gone_is_given_up(fake: FakeSwarm) -> None:
+    add_members(fake, 1)
     fake.is_there = False
     MemberSeatProvider().delete("galera-on-db-1", props(1))
-    assert fake.seated == []
+    assert fake.labelled == []
 
 
-def test_refresh_sees_a_seat_that_somebody_took_away(fake: FakeSwarm) -> None:
-    seat(fake, 2)
+def test_refresh_sees_a_place_that_somebody_took_away(fake: FakeSwarm) -> None:
+    add_members(fake, 2)
     assert MemberSeatProvider().read("galera-on-db-2", props(2)).id
     fake.labels["n2"].clear()
     assert not MemberSeatProvider().read("galera-on-db-2", props(2)).id
 
 
-def test_another_node_under_the_same_name_is_seated(fake: FakeSwarm) -> None:
-    seat(fake, 3)
+def test_another_node_under_the_same_name_is_labelled(fake: FakeSwarm) -> None:
+    add_members(fake, 3)
     new = props(3, node_id="n4")
     assert MemberSeatProvider().diff("galera-on-db-3", props(3), new).changes
     MemberSeatProvider().update("galera-on-db-3", props(3), new)
-    assert "n4" in fake.seated
+    assert "n4" in fake.labelled
