@@ -41,14 +41,14 @@ class Accident:
     """One fault: its kind, its members, and the pause or log line that triggers it."""
 
     kind: str
-    whom: tuple[int, ...]
+    targets: tuple[int, ...]
     pause: float
     after: str = ""
     lasts: float = 0.0
 
     def __str__(self) -> str:
         when = f"{self.pause:.2f} s after {self.after!r}" if self.after else f"after {self.pause:.2f} s"
-        return f"{self.kind} {self.whom} {when}" + (f", for {self.lasts:.1f} s" if self.lasts else "")
+        return f"{self.kind} {self.targets} {when}" + (f", for {self.lasts:.1f} s" if self.lasts else "")
 
 
 def drawn(chance: random.Random) -> Accident:
@@ -58,17 +58,17 @@ def drawn(chance: random.Random) -> Accident:
     )[0]
     most = {"link": 2, "transfer": 3, "freeze": 2, "cut": 2}.get(kind, 3)
     least = {"link": 2, "transfer": 3}.get(kind, 1)
-    whom = tuple(sorted(chance.sample(NUMBERS, chance.randint(least, most))))
+    targets = tuple(sorted(chance.sample(NUMBERS, chance.randint(least, most))))
     lasts = round(chance.uniform(1, 12), 1) if kind in {"freeze", "cut", "link"} else 0.0
     if chance.random() < 0.6:
         return Accident(
             kind=kind,
-            whom=whom,
+            targets=targets,
             lasts=lasts,
             after=chance.choice(MOMENTS),
             pause=round(chance.uniform(0, 0.8), 2),
         )
-    return Accident(kind=kind, whom=whom, lasts=lasts, pause=round(chance.uniform(0, 5), 2))
+    return Accident(kind=kind, targets=targets, lasts=lasts, pause=round(chance.uniform(0, 5), 2))
 
 
 class Accidents:
@@ -95,14 +95,14 @@ class Accidents:
             is_logged = logs.await_word(accident.after, seconds=8)
             logs.note("heard" if is_logged else "not heard, but now")
         time.sleep(accident.pause)
-        logs.note(f"now: {accident.kind} {accident.whom}")
+        logs.note(f"now: {accident.kind} {accident.targets}")
         act = threading.Thread(target=self._acts[accident.kind], args=(accident,))
         act.start()
         if accident.lasts:
             self._lasting.append(act)
         else:
             act.join()
-        self.counts[accident.kind] = self.counts.get(accident.kind, 0) + len(accident.whom)
+        self.counts[accident.kind] = self.counts.get(accident.kind, 0) + len(accident.targets)
 
     def heal(self) -> None:
         """Ends every fault that is still in effect."""
@@ -114,23 +114,23 @@ class Accidents:
             self._in_network(n, "iptables -w -F")
 
     def _kill_servers(self, accident: Accident) -> None:
-        self.supervised.together(lambda n: self._inside(n, "kill -9 $(pidof mariadbd)"), *accident.whom)
+        self.supervised.together(lambda n: self._inside(n, "kill -9 $(pidof mariadbd)"), *accident.targets)
 
     def _kill_containers(self, accident: Accident) -> None:
-        docker("kill", *map(self.supervised.members.name, accident.whom), check=False)
+        docker("kill", *map(self.supervised.members.name, accident.targets), check=False)
 
     def _kill_transfers(self, accident: Accident) -> None:
-        self.supervised.together(lambda n: self._inside(n, _KILL_TRANSFERS), *accident.whom)
+        self.supervised.together(lambda n: self._inside(n, _KILL_TRANSFERS), *accident.targets)
 
     def _stop(self, accident: Accident) -> None:
         name = self.supervised.members.name
         self.supervised.together(
-            lambda n: docker("stop", "--time", "30", name(n), check=False), *accident.whom
+            lambda n: docker("stop", "--time", "30", name(n), check=False), *accident.targets
         )
 
     def _freeze(self, accident: Accident) -> None:
-        names = [self.supervised.members.name(n) for n in accident.whom]
-        with self.supervised.attendance.without(*accident.whom):
+        names = [self.supervised.members.name(n) for n in accident.targets]
+        with self.supervised.attendance.without(*accident.targets):
             docker("pause", *names, check=False)
             time.sleep(accident.lasts)
             docker("unpause", *names, check=False)
@@ -139,18 +139,18 @@ class Accidents:
         """Isolates each member: it reaches no other member, but clients reach it."""
         network = self.supervised.members.prefix
         gateway = docker("network", "inspect", "--format", "{{(index .IPAM.Config 0).Gateway}}", network)
-        with self.supervised.attendance.without(*accident.whom):
-            for n in accident.whom:
+        with self.supervised.attendance.without(*accident.targets):
+            for n in accident.targets:
                 for chain, side, way in (("INPUT", "-s", "-i"), ("OUTPUT", "-d", "-o")):
                     for rule in (f"{way} lo -j ACCEPT", f"{side} {gateway} -j ACCEPT", "-j DROP"):
                         self._in_network(n, f"iptables -w -A {chain} {rule}")
             time.sleep(accident.lasts)
-            for n in accident.whom:
+            for n in accident.targets:
                 self._in_network(n, "iptables -w -F")
 
     def _link(self, accident: Accident) -> None:
         """Two members do not reach each other; both reach the third."""
-        first, other = accident.whom
+        first, other = accident.targets
         try:
             address = self.supervised.members.address(other)
         except (AssertionError, KeyError):

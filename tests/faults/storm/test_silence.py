@@ -35,24 +35,24 @@ def primary(members: Members, n: int) -> bool:
     return members.status(n).get("wsrep_cluster_status") == "Primary"
 
 
-@pytest.mark.parametrize("whom", [(1,), (2, 3), (1, 2, 3)])
+@pytest.mark.parametrize("targets", [(1,), (2, 3), (1, 2, 3)])
 def test_cut_off(
-    members: Members, supervised: Supervised, ledger: StormLedger, whom: tuple[int, ...]
+    members: Members, supervised: Supervised, ledger: StormLedger, targets: tuple[int, ...]
 ) -> None:
     """With one member cut off, two continue; with two or three, none does. No member bootstraps."""
     uuid = members.uuid(1)
     accidents = Accidents(supervised)
     with ledger:
         ledger.await_rows(20, seconds=120)
-        accidents.happen(Accident(kind="cut", whom=whom, pause=0, lasts=40))
-        lonely = whom if len(whom) == 1 else NUMBERS
+        accidents.happen(Accident(kind="cut", targets=targets, pause=0, lasts=40))
+        lonely = targets if len(targets) == 1 else NUMBERS
         for n in lonely:
             eventually(f"galera-{n} is Primary no more", lambda n=n: not primary(members, n), 30)  # type: ignore[misc]
         until = time.monotonic() + 15
         while time.monotonic() < until:
             assert not any(takes_writes(members, n) for n in lonely)
             time.sleep(0.5)
-        if len(whom) == 1:
+        if len(targets) == 1:
             ledger.await_rows(20, seconds=120)
         accidents.heal()
         members.synced(*NUMBERS, seconds=HEALING_SECONDS)

@@ -10,16 +10,21 @@ from galera_swarm.carried import own_files
 ROOT = Path(__file__).resolve().parents[3]
 
 #: A variable with one of these names could hold anything.
-VAGUE = {"one", "ones"}
-#: Parts of names, and what to write instead.
+VAGUE = {"one", "ones", "its", "whom"}
+#: Parts of names, and what to write instead. `MemberSeat` is stored in states.
 FORMER = {
     r"tells?|telling": "report, on_result, RESOURCE_TYPES",
     r"hears?|heard|hearing|ears?": "receive, capture, handle_line",
     r"hindrances?": "problem",
     r"crew": "workers",
     r"whose turn": "active agent",
-    r"seated service": "member service",
-    r"expiry looks": "expiry checks",
+    r"says?|saying|complains?|talks?|spoken": "print_message, print_error, has_logged, message",
+    r"saw": "track",
+    r"looks?(?! up| like| typed)|looked|looking": "poll, query, check",
+    r"(?<!^member )(un)?seat(s|ed)?": "place, labelled node",
+    r"deeds?": "action",
+    r"dear|doomed|hurried|unbearable|unwell": "expensive, to delete, fast, intolerable, unhealthy",
+    r"blip|stir|whereabouts": "outage, write, location",
 }
 #: Rewording these would change the images that stacks in the sandbox run.
 IMAGES = "sandbox/images/"
@@ -57,9 +62,11 @@ def test_unclear_names_are_found_where_they_are_defined() -> None:
 class SeatedService:
     def search(self, tell, one_line):  # nobody can hear one
         self._heard = [one for one in file.tell()]
+class MemberSeat:
+    def look(self, look_up): ...
 TELLING = RESOURCE_TYPES  # The former name.
 """
-    assert sorted(unclear_names(source)) == ["SeatedService", "_heard", "one", "tell"]
+    assert sorted(unclear_names(source)) == ["SeatedService", "_heard", "look", "one", "tell"]
 
 
 def test_names_say_what_they_hold_or_do() -> None:
