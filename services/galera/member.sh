@@ -1,34 +1,44 @@
 # shellcheck shell=bash
-# Shared by all of a member's scripts: paths, logging, and its small state files ("notes").
-# Writes only to keep_dir and run_dir.
+# All of a member's scripts source this file. It defines the paths, the logging, and the functions for the
+# member's small state files, which their names call notes. It writes only to keep_dir and run_dir.
+#
+# Commands source this file in members of every release. So the names that they use must stay, among them say,
+# note, noted, note_durably, phase, program, pause, room_left, as_mysql and take_lock.
 
-: "${data_dir:=/var/lib/mysql}"                 # the volume
-: "${keep_dir:=$data_dir/.galera-swarm}"        # state that outlives the container: view, vote, lineage
-: "${run_dir:=/dev/shm/galera-swarm}"           # the container's own state; in memory, since it has passwords
-# In memory, because decisions rely on it, and a full disk would drop lines such as that of a lost inconsistency vote.
-: "${log_file:=$run_dir/mariadbd.log}"          # MariaDB appends .err to a name without an extension
+: "${data_dir:=/var/lib/mysql}"                 # This is the member's volume.
+: "${keep_dir:=$data_dir/.galera-swarm}"        # This state outlives the container.
+# The container's own state is kept in memory, since it includes passwords.
+: "${run_dir:=/dev/shm/galera-swarm}"
+# The server's log is kept in memory, because decisions rely on it, and a full disk would drop lines such as
+# that of a lost inconsistency vote.
+: "${log_file:=$run_dir/mariadbd.log}"          # MariaDB would append .err to a name without an extension.
 : "${secrets_dir:=/run/secrets}"
-: "${tls_dir:=/etc/galera-swarm/tls}" # certificates, which can change at run time (tls.sh)
+: "${tls_dir:=/etc/galera-swarm/tls}" # The certificates can change at run time (tls.sh).
 : "${config_dir:=/etc/mysql}"
 : "${program_dir:=/opt/galera-swarm}"
 readonly exchange_port=4569 peers_dir=$keep_dir/peers
-readonly read_only_table=$data_dir/mysql/galera_swarm_read_only.frm read_only_file=$run_dir/read-only # read_only.sh
-readonly crowded_file=$run_dir/crowded.cnf # poll.sh
-readonly sst_failures_file=$keep_dir/sst-failures # COUNT TIME of consecutive failures (donor.sh)
-readonly mark_file=$data_dir/galera-swarm-mark # state.sh
+# read_only.sh describes these two files.
+readonly read_only_table=$data_dir/mysql/galera_swarm_read_only.frm read_only_file=$run_dir/read-only
+readonly crowded_file=$run_dir/crowded.cnf # poll.sh describes this file.
+# This file holds the count of consecutive failed SSTs and the time of the last (donor.sh).
+readonly sst_failures_file=$keep_dir/sst-failures
+readonly mark_file=$data_dir/galera-swarm-mark # state.sh describes this file.
 readonly health_port=9200 null_uuid=00000000-0000-0000-0000-000000000000
 readonly uuid_pattern='[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'
 
-readonly extra_seconds=${GALERA_EXTRA_ANSWER_SECONDS:-0} # extra time for a peer in another datacenter
+# A peer in another datacenter gets this much more time to answer.
+readonly extra_seconds=${GALERA_EXTRA_ANSWER_SECONDS:-0}
 
-umask 022 # other users read the state files
+umask 022 # Other users read the state files.
 
 say() { printf 'galera-swarm: %s\n' "$*"; }
 
-# Logs a line with a reason code. Programs rely on the code, never the text; providers/galera/reports.py parses it.
+# Logs a line with a reason code. Programs rely on the code, never the text; providers/galera/reports.py
+# parses it.
 report() { say "${2//$'\n'/ } [v1 $1]"; } # CODE TEXT
 
-# Reports why this member does not serve clients, and keeps that in the file `reason` until it changes or is cleared.
+# Reports why this member does not serve clients, and keeps that in the file `reason` until it changes or is
+# cleared.
 set_reason() { # CODE TEXT
     note "$run_dir/reason" "${2//$'\n'/ } [v1 $1]"
     report "$@"
@@ -36,18 +46,20 @@ set_reason() { # CODE TEXT
 
 clear_reason() { rm -f "$run_dir/reason"; }
 
-# Writes a state file. Other processes read it concurrently, so it is replaced atomically.
-note() { # FILE TEXT; not synced to disk
+# Writes a state file. Other processes read it concurrently, so it is replaced atomically. It is not synced to
+# disk.
+note() { # FILE TEXT
     local result temp_file
     read_id
     temp_file=$1.${result:0:8}
     { printf '%s\n' "$2" >"$temp_file" && mv -f "$temp_file" "$1"; } 2>/dev/null && return
-    rm -f "$temp_file" # probably a full volume; the caller reports it
+    rm -f "$temp_file" # The volume is probably full, which the caller reports.
     return 1
 }
 
-# On a full volume, frees the reserve to make room for the file.
-note_durably() { # FILE TEXT; survives a power cut once this returns
+# Writes a state file that survives a power cut once this returns. On a full volume, it frees the reserve to
+# make room for the file.
+note_durably() { # FILE TEXT
     _note_durably "$1" "$2" && return
     [[ -e $keep_dir/reserve ]] && rm -f "$keep_dir/reserve" && _note_durably "$1" "$2"
 }
@@ -62,24 +74,31 @@ _note_durably() {
     return 1
 }
 
-reserve_disk_space() { # reserves space, since views and votes must be recorded even on a full volume
+# Reserves space, since views and votes must be recorded even on a full volume.
+reserve_disk_space() {
     [[ ! -s $keep_dir/reserve ]] || return 0
     { head -c 65536 /dev/urandom >"$keep_dir/reserve" && chown mysql: "$keep_dir/reserve"; } 2>/dev/null ||
         rm -f "$keep_dir/reserve"
 }
 
-# shellcheck disable=SC2120 # the other files pass the argument
-room_left() { # [KIB]; prints a suffix for messages if less than that is free, by default 64 MiB
+# Prints a suffix for messages if less than KIB are free on the volume, by default 64 MiB. Otherwise it prints
+# nothing.
+# shellcheck disable=SC2120 # Other files pass the argument.
+room_left() { # [KIB]
     local kilobytes
     kilobytes=$(df -Pk "$data_dir" 2>/dev/null | awk 'NR == 2 { print $4 }')
     [[ ! $kilobytes =~ ^[0-9]+$ ]] || ((kilobytes >= ${1:-65536})) || printf '; the data volume has only %s KiB left' "$kilobytes"
 }
 
+# Prints the reason code disk-full if the volume is nearly full, and otherwise CODE.
 disk_full_or() { if [[ -n $(room_left) ]]; then printf disk-full; else printf '%s' "$1"; fi; } # CODE
 
-# Frequent reads avoid a subshell: every read_* function that "returns" text leaves it in the variable `result`. Their
-# counterparts (noted, new_id, phase, server_series) print it.
-read_note() { # FILE [default]: its first line
+# Reads the first line of a state file.
+#
+# Frequent reads avoid a subshell: every read_* function that "returns" text leaves it in the variable
+# `result`, which its caller declares as a local. Their counterparts (noted, new_id, phase, server_series)
+# print it.
+read_note() { # FILE [DEFAULT]
     result=""
     if [[ -r $1 ]]; then
         { IFS= read -r result || [[ -n $result ]]; } <"$1" 2>/dev/null || result=""
@@ -87,13 +106,15 @@ read_note() { # FILE [default]: its first line
     result=${result:-${2-}}
 }
 
-noted() { # FILE [default]
+# Prints the first line of a state file.
+noted() { # FILE [DEFAULT]
     local result
     read_note "$@"
     printf '%s' "$result"
 }
 
-read_known_peers() { # ADDRESS,ADDRESS,... at which peers were last reached (exchange.sh)
+# Returns the addresses at which peers were last reached (exchange.sh), separated by commas.
+read_known_peers() {
     local file addresses=""
     for file in "$peers_dir"/*; do
         read_note "$file"
@@ -102,7 +123,8 @@ read_known_peers() { # ADDRESS,ADDRESS,... at which peers were last reached (exc
     result=${addresses#,}
 }
 
-read_id() { # sixteen random bytes in hex
+# Returns sixteen random bytes in hex.
+read_id() {
     IFS= read -r result </proc/sys/kernel/random/uuid
     result=${result//-/}
 }
@@ -113,14 +135,14 @@ new_id() {
     printf '%s' "$result"
 }
 
-# Wakes routing_loop after a change to a state file that it depends on. Writes only if the FIFO is empty, so it never
-# fills up and blocks, even if its reader has died.
+# Wakes routing_loop after a change to a state file that it depends on. It writes only if the FIFO is empty,
+# so it never fills up and blocks, even if its reader has died.
 wake_routing_loop() { [[ ! -p $run_dir/news ]] || { read -r -t 0 || echo >&0; } <>"$run_dir/news"; }
 
 set_phase() { note "$run_dir/phase" "$1" && wake_routing_loop; }
 
-# The phase that peers see: the entrypoint's phase, refined by the status that the server last passed to notify. A
-# server that has been in the Primary component and no longer is has the phase nonprimary.
+# Returns the phase that peers see: the entrypoint's phase, refined by the status that the server last passed
+# to notify. A server that has been in the Primary component and no longer is has the phase nonprimary.
 read_phase() {
     local base
     read_note "$run_dir/phase" recovering
@@ -143,7 +165,8 @@ phase() {
     printf '%s' "$result"
 }
 
-as_mysql() { # runs a program as the server's user
+# Runs a program as the server's user.
+as_mysql() { # PROGRAM ARGUMENT...
     if ((EUID == 0)); then
         (become_mysql "$@")
     else
@@ -151,13 +174,15 @@ as_mysql() { # runs a program as the server's user
     fi
 }
 
-become_mysql() { # PROGRAM ARGUMENT...; replaces this shell
+# Replaces this shell with a program that runs as the server's user.
+become_mysql() { # PROGRAM ARGUMENT...
     ! command -v gosu >/dev/null || exec gosu mysql "$@"
-    exec chroot --userspec=mysql: --skip-chdir / "$@" # for images without gosu
+    exec chroot --userspec=mysql: --skip-chdir / "$@" # Some images have no gosu.
 }
 
-# The lock lasts as long as the descriptor, not the program that took it. Images without flock have socat.
-take_lock() { # DESCRIPTOR [now]; waits for the lock, or with `now` returns 1 if it is held
+# Waits for a file lock, or with `now` returns 1 if it is held. The lock lasts as long as the descriptor, not
+# the program that took it. Images without flock have socat.
+take_lock() { # DESCRIPTOR [now]
     if command -v flock >/dev/null; then
         flock ${2:+-n} "$1"
     else
@@ -165,8 +190,9 @@ take_lock() { # DESCRIPTOR [now]; waits for the lock, or with `now` returns 1 if
     fi
 }
 
-# Images older than the mariadb-* names only have the mysql* ones.
-program() { # NAME...: the first that exists
+# Prints the path of the first program that exists. Images older than the mariadb-* names only have the mysql*
+# ones.
+program() { # NAME...
     local name
     for name in "$@"; do
         command -v "$name" && return
@@ -175,7 +201,8 @@ program() { # NAME...: the first that exists
     return 1
 }
 
-# Returns the release series of this image's server as a number: 1011 for 10.11.14; "-" if unknown.
+# Returns the release series of this image's server as a number, such as 1011 for 10.11.14, or "-" if it is
+# unknown.
 read_server_series() {
     read_note "$run_dir/server"
     if [[ $result =~ ^([0-9]+)\.([0-9]+)\. ]]; then

@@ -1,27 +1,32 @@
 # shellcheck shell=bash
-# The initial bootstrap ("birth" in stored names). It happens once per cluster, and only with a permit from ClusterBirth.
+# This file performs the initial bootstrap ("birth" in stored names). It happens once per cluster, and only
+# with a permit from ClusterBirth.
 #
-# The data is built in a separate directory, with accounts and init scripts, and then moved into place. After a kill at
-# any point, the next start begins again or continues. In the volume's .galera-swarm:
+# The data is built in a separate directory, with accounts and init scripts, and then moved into place. After
+# a kill at any point, the next start begins again or continues. The volume's directory .galera-swarm holds
+# these entries:
 #   birth/        the input: the permit, and the init scripts with their settings (providers/galera/birth_offer.py)
 #   refused/      the same after a failure, without the scripts and with a file reason; nothing is retried automatically
 #   newborn.tmp/  being built; a restart discards it         newborn/  complete, being moved into place
 #   born          the permit that was used
 # In the data directory, galera-swarm-birth has the permit that created the data; an SST removes it.
 
+# Copies an unused bootstrap permit from the volume to run_dir, or records there that none exists.
 load_permit() {
     local permit
     archive_refused_permit
     permit=$(noted "$keep_dir/birth/permit")
     [[ $permit =~ ^[A-Za-z0-9._:-]{1,200}$ ]] || permit=""
-    if [[ -n $permit && $permit == "$(noted "$keep_dir/born")" ]]; then # killed between the two steps of finish_initial_bootstrap
+    if [[ -n $permit && $permit == "$(noted "$keep_dir/born")" ]]; then
+        # A kill came between the two steps of finish_initial_bootstrap.
         rm -rf "$keep_dir/birth"
         permit=""
     fi
     [[ $permit == "$(noted "$run_dir/permit")" ]] || note "$run_dir/permit" "$permit"
 }
 
-create_initial_data() {
+# Builds the new data directory, including the accounts and whatever the init scripts create.
+create_initial_data() { # PERMIT
     local permit=$1 dir=$keep_dir/newborn.tmp offer
     say "Initial bootstrap: creating the data directory (permit $permit)"
     offer=$(cat "$keep_dir/birth/permit")
@@ -41,7 +46,8 @@ create_initial_data() {
     sync && mv "$dir" "$keep_dir/newborn" && sync "$keep_dir"
 }
 
-# Records the failure and withdraws the permit until a new one arrives, since retries would fail the same way forever.
+# Records the failure and withdraws the permit until a new one arrives, since retries would fail the same way
+# forever.
 refuse_initial_bootstrap() { # REASON
     local reason
     reason="$1$(room_left)"
@@ -50,12 +56,15 @@ refuse_initial_bootstrap() { # REASON
     note_durably "$keep_dir/birth/reason" "$reason" && archive_refused_permit
 }
 
-archive_refused_permit() { # also called at startup, in case a kill interrupted refuse_initial_bootstrap
+# Moves the input of a failed bootstrap to `refused`. This is also called at startup, in case a kill
+# interrupted refuse_initial_bootstrap.
+archive_refused_permit() {
     [[ -e $keep_dir/birth/reason ]] || return 0
     rm -rf "$keep_dir/refused" "$keep_dir/birth/initdb.d"
     mv "$keep_dir/birth" "$keep_dir/refused" && sync "$keep_dir"
 }
 
+# Runs a server without networking or replication.
 run_setup_server() { # DATADIR OPTION...
     local dir=$1 server
     shift
@@ -63,7 +72,8 @@ run_setup_server() { # DATADIR OPTION...
     as_mysql "$server" --defaults-file="$run_dir/my.cnf" --datadir="$dir" "${setup_options[@]}" "$@"
 }
 
-# Moves the new data into place. Each entry is renamed atomically, so after a kill the next start moves the rest.
+# Moves the new data into place. Each entry is renamed atomically, so after a kill the next start moves the
+# rest.
 place_initial_data() {
     local entry
     [[ -d $keep_dir/newborn ]] || return 0
@@ -80,15 +90,17 @@ finish_initial_bootstrap() { # PERMIT
         say "Initial bootstrap: the cluster is created (permit $1)"
 }
 
-sql_text() { # FILE: its first line as an SQL string
+# Prints the file's first line as an SQL string.
+sql_text() { # FILE
     local text
     text=$(noted "$1")
     text=${text//\\/\\\\} text=${text//\'/\'\'}
     printf "'%s'" "$text"
 }
 
-# Clusters created by earlier releases have no time zones. Each member loads its own, since MariaDB does not replicate
-# these tables. Retries, because a server that has just become Primary may answer late or lose quorum.
+# Clusters created by earlier releases have no time zones. Each member loads its own, since MariaDB does not
+# replicate these tables. This function retries, because a server that has just become Primary may answer late
+# or lose quorum.
 load_time_zones() {
     local client login tries=0 errors_file=$run_dir/zones.out
     client=$(program mariadb mysql 2>/dev/null) && program mariadb-tzinfo-to-sql mysql_tzinfo_to_sql >/dev/null 2>&1 || return 0
@@ -101,8 +113,9 @@ load_time_zones() {
     rm -f "$login"
 }
 
-# A partial load cannot be rolled back, so the file zones marks a load in progress.
-ensure_time_zones() { # needs client and login
+# Loads or updates the time zones, with `client` and `login` of load_time_zones. A partial load cannot be
+# rolled back, so the file `zones` marks a load in progress.
+ensure_time_zones() {
     local known
     if [[ ! -e $keep_dir/zones ]]; then
         known=$(timeout 10 "$client" --defaults-file="$login" -NBe 'SELECT COUNT(*) FROM mysql.time_zone_name') || return 1
@@ -116,8 +129,8 @@ ensure_time_zones() { # needs client and login
 
 # Loads the zones again when the image brings other rules than at the last start. Clients are connected, and
 # a server does not start without its default zone. So nothing is truncated: a name moves to its new rules
-# once they are complete.
-update_time_zones() { # needs client and login
+# once they are complete. It uses `client` and `login` of load_time_zones.
+update_time_zones() {
     local release named session='SET SESSION wsrep_on = OFF, sql_log_bin = OFF, autocommit = 1;'
     local -a sql=(timeout 600 "$client" --defaults-file="$login" -NB mysql)
     release=$(noted /usr/share/zoneinfo/tzdata.zi unknown)

@@ -1,9 +1,10 @@
 # shellcheck shell=bash
-# Runs the init scripts once, in name order, against a private server on the new data. They may be scripts written for
-# the official image (stock.sh), or dumps of other servers (adapt_dump and recreate_accounts in flavor.sh).
+# Runs the init scripts once, in name order, against a private server on the new data. They may be scripts
+# written for the official image (stock.sh), or dumps of other servers (adapt_dump and recreate_accounts in
+# flavor.sh).
 
 : "${image_scripts_dir:=/docker-entrypoint-initdb.d}"
-: "${script_idle_timeout:=600}" # seconds that a script may run without visible progress
+: "${script_idle_timeout:=600}" # A script may run for this many seconds without visible progress.
 
 run_init_scripts() { # DATADIR
     local dir=$1 script failed=""
@@ -24,20 +25,22 @@ run_init_scripts() { # DATADIR
     [[ -z $failed ]] && remove_sourceless_replication "$dir" && recreate_accounts "$dir" drop_declared_accounts_sql
 }
 
-restore_root_access() { # DATADIR; a dump may have replaced the accounts, and the new ones may already be in effect
+# Recreates our accounts if root cannot log in. A dump may have replaced the accounts, and the new ones may
+# already be in effect.
+restore_root_access() { # DATADIR
     init_client -e 'DO 0' 2>/dev/null ||
         { stop_setup_server && recreate_accounts "$1" && start_setup_server "$1" "$secrets_dir/galera_root_password"; }
 }
 
 # A dump may set a replication position (--master-data). It is kept only if a source host, the fourth line of
-# master.info, is set too.
-remove_sourceless_replication() { # DATADIR, while no server runs
+# master.info, is set too. No server may be running.
+remove_sourceless_replication() { # DATADIR
     [[ ! -e $1/master.info || -n $(sed -n 4p "$1/master.info") ]] ||
         rm -f "$1"/{master,multi-master,relay-log}.info "$1"/*-relay-bin.*
 }
 
-# Sets scripts to the files that came with the permit and those in the image. Links the former into the image's
-# directory, since scripts may refer to each other by that path.
+# Sets the caller's array `scripts` to the files that came with the permit and those in the image. It links
+# the former into the image's directory, since scripts may refer to each other by that path.
 find_init_scripts() {
     local script LC_ALL=C
     for script in "$image_scripts_dir"/*; do
@@ -63,16 +66,18 @@ create_declared_database() {
         { failure="the database $name could not be created: $(last_errors "$run_dir/client.err")" && return 1; }
 }
 
-creates_database() { # NAME (a script on stdin)
+# Returns 0 if the script on stdin creates the database.
+creates_database() { # NAME
     local name=${1//\$/\\$}
     LC_ALL=C grep -aiE "(^|[;\"'])[[:space:]]*CREATE[[:space:]]+(DATABASE|SCHEMA)[[:space:]]" |
         LC_ALL=C grep -aiE "[\`[:space:]]$name([\`;\"'[:space:]]|\$)" >/dev/null
 }
 
-# Replaces a dump's USE `mysql` where its system tables are incompatible with ours.
+# This statement replaces a dump's USE `mysql` where its system tables are incompatible with ours.
 readonly foreign_accounts_error="SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'accounts of another kind of server: dump with --databases';"
 
-drop_declared_accounts_sql() { # drops the accounts that the Pulumi program creates later
+# Prints statements that drop the accounts which the Pulumi program creates later.
+drop_declared_accounts_sql() {
     local user host
     [[ -e $keep_dir/birth/accounts ]] || return 0
     while read -r user host; do
@@ -80,9 +85,10 @@ drop_declared_accounts_sql() { # drops the accounts that the Pulumi program crea
     done <"$keep_dir/birth/accounts"
 }
 
-# ---- one script --------------------------------------------------------------------------------------------------
+# ---- one script --------------------------------------------------------------------------------------------
 
-run_init_script() { # FILE DATADIR; sets failure
+# Runs one script and copies its output to the log. If the script fails, this sets failure.
+run_init_script() { # FILE DATADIR
     local name=${1##*/} output_file=$2/init-script.out pid status watchdog_pid tail_pid
     say "Initial bootstrap: running the init script $name"
     rm -f "$run_dir/script.idle"
@@ -119,7 +125,8 @@ execute_sql_script() { # FILE
     decompress "$1" | adapt_dump "$1" | init_client "${into[@]}"
 }
 
-decompress() { # FILE; detects compression by content, not by name
+# Prints the file's text. It detects compression by content, not by name.
+decompress() { # FILE
     case $(head -c 4 "$1" | od -An -tx1 | tr -d ' \n') in
     1f8b*) gzip -dc "$1" ;;
     fd377a58) xz -dc "$1" ;;
@@ -131,13 +138,14 @@ decompress() { # FILE; detects compression by content, not by name
 # Root's password arrives on a descriptor and stays a shell variable, never an argument or in the environment.
 execute_shell_script() { # FILE
     [[ $1 != "$keep_dir"/* ]] || LC_ALL=C sed -i '1s/^\xef\xbb\xbf//; s/\r$//' "$1"
-    # shellcheck disable=SC2016 # expanded by that shell
+    # shellcheck disable=SC2016 # The inner shell expands these.
     as_mysql env HOME="$run_dir/home" MYSQL_HOME="$run_dir/home" SOCKET="$run_dir/newborn.sock" \
         MYSQL_DATABASE="$declared_database" MARIADB_DATABASE="$declared_database" \
         bash -c '. "$1" && . "$0"' "$1" "$program_dir/stock.sh" 5<"$secrets_dir/galera_root_password"
 }
 
-# Kills a script that makes no progress: no output, no change in the data's size, and under 5 s of the server's CPU.
+# Kills a script that makes no progress: no output, no change in the data's size, and under 5 s of the
+# server's CPU.
 kill_idle_script() { # PID DATADIR
     local last_activity="" activity since=$SECONDS
     while pause 3; do
@@ -146,19 +154,22 @@ kill_idle_script() { # PID DATADIR
         [[ $activity == "$last_activity" ]] || { last_activity=$activity && since=$SECONDS; }
         ((SECONDS - since >= script_idle_timeout)) || continue
         : >"$run_dir/script.idle"
-        printf '%s\n' "$1" | with_descendants | xargs -r kill -KILL 2>/dev/null # some may have exited
+        # Some of these processes may have exited.
+        printf '%s\n' "$1" | with_descendants | xargs -r kill -KILL 2>/dev/null
         return
     done
 }
 
-last_errors() { # FILE...; the last error lines, or else the last lines
+# Prints the last error lines of the files, or else their last lines.
+last_errors() { # FILE...
     local text
     text=$(tail -qn 200 "$@" 2>/dev/null)
     text=$(grep -aE '^ERROR|\[ERROR\]' <<<"$text" | grep -av 'Aborting$' || grep -av '^[[:space:]]*$' <<<"$text")
     tail -n 3 <<<"${text:-it printed nothing}" | mask_secrets
 }
 
-# Masks root's password, also in shell-quoted form, and passwords in SQL statements. Any output may contain them.
+# Masks root's password, also in shell-quoted form, and passwords in SQL statements. Any output may contain
+# them.
 mask_secrets() {
     LC_ALL=C awk -v file="$secrets_dir/galera_root_password" '
         function hide(text, word, at, done) {
@@ -185,17 +196,21 @@ mask_secrets() {
         }'
 }
 
-# ---- the server and its client -----------------------------------------------------------------------------------
+# ---- the server and its client -----------------------------------------------------------------------------
 
-readonly setup_pid_file=$run_dir/newborn/mysqld.pid # relay logs are named after it, so keep the usual name
+# Relay logs are named after the PID file, so it keeps the usual name.
+readonly setup_pid_file=$run_dir/newborn/mysqld.pid
 
-stop_setup_server() { # setup_pid is only the wrapping shell; killing it would leave the server running
+# Stops the server by its PID file. setup_pid is only the wrapping shell, and killing it would leave the
+# server running.
+stop_setup_server() {
     local pid
     pid=$(noted "$setup_pid_file")
     [[ -n $pid ]] && kill -TERM "$pid" && wait "$setup_pid"
 }
 
-start_setup_server() { # DATADIR ROOT_PASSWORD_FILE OPTION...; sets failure
+# Starts a temporary server and waits until it answers. If it exits instead, this sets failure.
+start_setup_server() { # DATADIR ROOT_PASSWORD_FILE OPTION...
     mkdir -p "$run_dir/home" "${setup_pid_file%/*}" && chown mysql: "${setup_pid_file%/*}" || return 1
     run_setup_server "$1" --socket="$run_dir/newborn.sock" --log-error="$run_dir/newborn.log" --pid-file="$setup_pid_file" \
         --max-allowed-packet=1G "${@:3}" &
@@ -209,7 +224,8 @@ start_setup_server() { # DATADIR ROOT_PASSWORD_FILE OPTION...; sets failure
     return 1
 }
 
-# The user's client options apply, except for how to connect.
+# Writes the option file of the init scripts' client. The user's client options apply, except for how to
+# connect.
 init_client_config() { # PASSWORD_FILE
     local login=$run_dir/home/.my.cnf directory
     client_config "$run_dir/login" root "$1" || return 1

@@ -1,15 +1,16 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034 # for the script that comes after this
-# What the official image provides to init scripts (docker-entrypoint.sh of MariaDB/mariadb-docker and
-# docker-library/mysql). Sourced before each script. The client logs in through ~/.my.cnf, and -uroot
-# -p"$MYSQL_ROOT_PASSWORD" also works. The password is not exported; a script must export it if a program needs it.
+# shellcheck disable=SC2034 # The init script uses these variables.
+# This file defines what the official image provides to init scripts (docker-entrypoint.sh of
+# MariaDB/mariadb-docker and docker-library/mysql). It is sourced before each script. The client logs in
+# through ~/.my.cnf, and -uroot -p"$MYSQL_ROOT_PASSWORD" also works. The password is not exported; a script
+# must export it if a program needs it.
 
 IFS= read -r MYSQL_ROOT_PASSWORD <&5 || [[ -n $MYSQL_ROOT_PASSWORD ]]
 exec 5<&-
 MARIADB_ROOT_PASSWORD=$MYSQL_ROOT_PASSWORD
 mysql=(docker_process_sql)
 
-command -v mysql >/dev/null || mysql() { mariadb "$@"; } # newer images have only the mariadb names
+command -v mysql >/dev/null || mysql() { mariadb "$@"; } # Newer images have only the mariadb names.
 command -v mysqladmin >/dev/null || mysqladmin() { mariadb-admin "$@"; }
 
 mysql_note() { printf '[Note] %s\n' "$*"; }

@@ -1,8 +1,9 @@
 # shellcheck shell=bash
-# Questions about a member's answer that several rules ask.
-# Reads: self, answered, known and field, which decide.sh describes.
+# Several rules use these tests of a member's answer.
+# They read self, answered, known and field, which decide.sh describes.
 
-_is_discarded() { # MEMBER: has the operator discarded the data that it holds now?
+# Returns 0 if the operator has discarded the data that the member holds now.
+_is_discarded() { # MEMBER
     local discard=${field[$1.discard]}
     case ${field[$1.data]} in
     position) [[ $discard == "${field[$1.uuid]}" ]] ;;
@@ -12,12 +13,13 @@ _is_discarded() { # MEMBER: has the operator discarded the data that it holds no
     esac
 }
 
-_has_cluster_data() { # MEMBER: does it have a position in the deciding member's cluster, not discarded?
+# Returns 0 if the member has a position in the deciding member's cluster, and its data is not discarded.
+_has_cluster_data() { # MEMBER
     [[ ${field[$1.data]} == position && ${field[$1.uuid]} == "${field[$self.uuid]}" ]] && ! _is_discarded "$1"
 }
 
-# Did MEMBER park because a Primary component continued without it, and has a member of that component
-# answered with its data? Then neither MEMBER's data nor its view counts.
+# Returns 0 if the member parked because a Primary component continued without it, and a member of that
+# component has answered with its data. Then neither the parked member's data nor its view counts.
 _is_superseded() { # MEMBER
     local name
     for name in ${field[$1.ahead]//,/ }; do
@@ -28,10 +30,11 @@ _is_superseded() { # MEMBER
     return 1
 }
 
-# Has the operator run `force-bootstrap` for exactly the position that the deciding member has now?
+# Returns 0 if the operator ran `force-bootstrap` for exactly the position that the deciding member has now.
 _is_forced() { [[ ${field[$self.consent]} == "${field[$self.uuid]}:${field[$self.seqno]}" ]]; }
 
-_peers() { # prints the list of the other members that answered
+# Prints the list of the other members that answered.
+_peers() {
     local member peers=""
     for member in "${answered[@]}"; do
         if [[ $member != "$self" ]]; then

@@ -1,45 +1,60 @@
 #!/bin/bash
 # Decides the next action of a member that has started but runs no server yet.
 #
-# A pure function: reads a table on stdin, prints a verdict on stdout, and uses only bash builtins. The order of the
-# table's lines does not affect the verdict. docs/explanation/recovery.md describes the rules.
+# This is a pure function: it reads a table on stdin, prints a verdict on stdout, and uses only bash builtins.
+# The order of the table's lines does not affect the verdict. docs/explanation/recovery.md describes the
+# rules.
 #
-# Table:
-#   self NAME                    the deciding member; its own answer is among the answers
-#   absent NAME,NAME             members that the operator declared permanently gone (absent_members)
-#   waited long                  a Primary component has had time to notice that this member was gone
-#   answer KEY=VALUE ...         one for each answer received; "-" is an empty value
-#     member    the member's name                 epoch     random id, new each time it recovers its position
-#     address   where it can be joined            phase     recovering failed parked birth joining bootstrapping
-#                                                           primary nonprimary stopping (birth: initial bootstrap)
-#     data      none      no data directory       uuid      cluster UUID of its data (of the cluster when Primary)
-#               null      half overwritten,       seqno     its final recovered position; if lost, the last one noted
-#                         discarded, inconsistent safe      safe_to_bootstrap; displayed, never used
-#               foreign   never was in a cluster  permit    yes: its volume has an unused bootstrap permit, and
-#               lost      its position is lost              any data was created under that permit
-#               position  data at uuid:seqno      discard   override: what it may delete: a UUID, foreign or unusable
-#               unknown   not determined (yet)    consent   override: it may bootstrap from uuid:seqno without a view,
-#                                                           or with lost or inconsistent data
-#     flaw      no | ddl (a schema change or the last write may be incomplete) | inconsistent; absent up to 0.4.0
-#               filled | unfilled: its last schema change was CREATE TABLE ... SELECT, and that table has rows, or none
-#     view_uuid view_seqno view    the last Primary view that it recorded; view_seqno is -1 if unknown
-#     quiet     if its data ends in a run of view changes, the first seqno of that run
-#     ahead     the members of a Primary component that continued without transactions which this member holds
-#     line      its server's release series: 1011 for 10.11
-#     lineage   SEQNO/ID,...     the points at which the cluster was bootstrapped again or promoted, oldest first
+# The table has these lines:
+#   self NAME              the deciding member; its own answer is among the answers
+#   absent NAME,NAME       members that the operator declared permanently gone (absent_members)
+#   waited long            a Primary component has had time to notice that this member was gone
+#   answer KEY=VALUE ...   one line for each answer received; "-" is an empty value
 #
-# Verdict, one KEY=VALUE per line:
-#   verdict   join | bootstrap | birth | wait | park     (wait ends by itself; park needs a member or the operator)
+# An answer has these fields:
+#   member    the member's name
+#   epoch     a random id, which is new each time the member recovers its position
+#   address   where it can be joined
+#   phase     recovering, failed, parked, birth (the initial bootstrap), joining, bootstrapping, primary,
+#             nonprimary or stopping
+#   data      none       it has no data directory
+#             null       the data is half overwritten, discarded or inconsistent
+#             foreign    the data never was in a cluster
+#             lost       the data has lost its position
+#             position   the data is at uuid:seqno
+#             unknown    this is not determined (yet)
+#   uuid      the cluster UUID of its data, or of the cluster when it is Primary
+#   seqno     its final recovered position; if that is lost, the last one recorded
+#   safe      safe_to_bootstrap, which is displayed but never used
+#   permit    yes if its volume has an unused bootstrap permit, and any data was created under that permit
+#   discard   the operator's override of what it may delete: a UUID, foreign or unusable
+#   consent   the operator's override: it may bootstrap from uuid:seqno without a view, or with lost or
+#             inconsistent data
+#   flaw      no, or one of these; releases up to 0.4.0 do not send this field
+#             ddl            a schema change or the last write may be incomplete
+#             inconsistent   Galera found that the data differs from the cluster's
+#             filled         its last schema change was CREATE TABLE ... SELECT, and that table has rows
+#             unfilled       the same, but that table has no rows
+#   view      the members of the last Primary view that it recorded; view_uuid and view_seqno identify
+#             that view, and view_seqno is -1 if unknown
+#   quiet     if its data ends in a run of view changes, the first seqno of that run
+#   ahead     the members of a Primary component that continued without transactions which it holds
+#   line      its server's release series, such as 1011 for 10.11
+#   lineage   SEQNO/ID,...: the points at which the cluster was bootstrapped again or promoted, oldest first
+#
+# The verdict has one KEY=VALUE per line:
+#   verdict   join, bootstrap, birth, wait (which ends by itself) or park (needs a member or the operator)
 #   code      the reason code for programs (report in member.sh)
 #   reason    one sentence
 #   until     what ends a wait or a park
 #   winner    the member that bootstraps, if known
-#   voters    bootstrap: whose votes are needed (every other member that answered, which includes all required ones)
+#   voters    bootstrap: whose votes are needed; that is every other member that answered, which includes
+#             all required ones
 #   view      the last Primary view that the verdict rests on, if any: UUID:SEQNO and its members
 #   primaries join: the members that are Primary
 #   lineage   join: the lineage of the component to join
-#   discard   join: yes, if joining deletes data and the operator has allowed that; views, if it deletes only view
-#             changes
+#   discard   join: yes if joining deletes data and the operator has allowed that; views if it deletes
+#             only view changes
 #   ahead     park: the members of the Primary component that continued without this member's transactions
 
 . "${BASH_SOURCE[0]%/*}/lineage.sh"

@@ -16,7 +16,8 @@ state_text() { # DATA UUID SEQNO SAFE [FLAW]
     [[ $4 == - ]] || printf ', safe_to_bootstrap %s (only a hint)' "$4"
 }
 
-show_evidence() { # SECONDS VERDICT  (answers of the others on stdin)
+# Logs the verdict, this member's answer, and the other members' answers from stdin.
+show_evidence() { # SECONDS VERDICT
     local verdict=$2 line view code
     view=$(verdict_field view) code=$(verdict_field code)
     case $(verdict_field verdict) in
@@ -54,6 +55,7 @@ _show_answer() { # LINE
     say "  $text"
 }
 
+# Prints the last three points of the lineage, and the number of earlier ones.
 _last_points() { # LINEAGE
     local -a points
     IFS=, read -ra points <<<"$1"

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Rule 1: if a member is Primary, join it, unless that would lose data or connect two clusters.
-# Reads: self, waited, answered and field. decide.sh describes them, and what a rule returns.
+# The rule reads self, waited, answered and field. decide.sh describes them, and what a rule returns.
 
 _rule_join_primary() {
     local member lineage=- discard=""
@@ -83,7 +83,8 @@ _park_for_older_release() { # PRIMARY...
         "\`galera-swarm up\` gives it their image"
 }
 
-_format_series() { printf '%d.%d' "$(($1 / 100))" "$(($1 % 100))"; } # SERIES: prints 10.11 for 1011
+# Prints 10.11 for 1011.
+_format_series() { printf '%d.%d' "$(($1 / 100))" "$(($1 % 100))"; } # SERIES
 
 # Joining overwrites whatever is not part of the Primary component's history. If that is allowed, there is no
 # verdict, and the variable named DISCARD gets the reason: yes (the operator) or views (nothing is lost).
@@ -130,7 +131,8 @@ _has_only_views_after() { # MEMBER SEQNO
     [[ ${field[$1.quiet]} != - ]] && ((${field[$1.quiet]} <= $2 + 1))
 }
 
-_with_view_members() { # MEMBER...: prints a list of these members and every member of their views
+# Prints a list of these members and every member of their views.
+_with_view_members() { # MEMBER...
     local member name names=""
     for member in "$@"; do
         for name in "$member" ${field[$member.view]//,/ }; do

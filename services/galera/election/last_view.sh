@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 # Rules 7 and 8: any member of the last Primary view may hold the newest transaction, so all of them must
 # report their positions before an election.
-# Reads: self, absent, answered, known, conflict and field. decide.sh describes them, and what a rule returns.
+# The rules read self, absent, answered, known, conflict and field. decide.sh describes them, and what a rule
+# returns.
 
 # Finds the newest view with a member that is not declared absent, and sets the two named variables:
 #   VIEW      "UUID:SEQNO MEMBER...", for the verdict; unchanged if no member knows a view
@@ -18,7 +19,7 @@ _find_last_view() { # VIEW REQUIRED
             if ! _in_list "$name" "$absent"; then
                 present+="${present:+,}$name"
             elif [[ -n ${known[$name]-} ]]; then
-                returned+=",$name" # it is declared absent, but answers, so its data counts
+                returned+=",$name" # It is declared absent but answers, so its data counts.
             fi
         done
         if [[ -n $present ]]; then

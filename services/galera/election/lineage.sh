@@ -1,15 +1,15 @@
 # shellcheck shell=bash
-# The lineage: the points SEQNO/ID at which this cluster was bootstrapped again or promoted, oldest first; "-" if
-# none.
+# The lineage lists the points SEQNO/ID at which this cluster was bootstrapped again or promoted, oldest
+# first. It is "-" if there are none.
 #
-# Members that were in one component share all points up to that time. A long lineage keeps its oldest and newest
-# points; SEQNO/0 replaces the points in between, with the seqno of the first one omitted.
-# File: the lineage; after a bootstrap, a second line holds the previous lineage.
+# Members that were in one component share all points up to that time. A long lineage keeps its oldest and
+# newest points; SEQNO/0 replaces the points in between, with the seqno of the first one omitted.
+# The file `lineage` stores it. After a bootstrap, a second line holds the previous lineage.
 
-lineage_end_points=24 # points kept at each end
+lineage_end_points=24 # A long lineage keeps this many points at each end.
 
-# Prints LINEAGE extended by a bootstrap at SEQNO. Drops points beyond SEQNO: they were copied from a Primary
-# component that this member then failed to join.
+# Prints LINEAGE extended by a bootstrap at SEQNO. It drops points beyond SEQNO: they were copied from a
+# Primary component that this member then failed to join.
 lineage_with() { # LINEAGE SEQNO ID
     local -a points=()
     [[ $1 == - ]] || IFS=, read -ra points <<<"$1"
@@ -23,8 +23,9 @@ lineage_with() { # LINEAGE SEQNO ID
     (IFS=, && printf '%s' "${points[*]}")
 }
 
-# Finds where OTHER forked from LINEAGE: its first point after the last shared one. Sets parting to that seqno;
-# returns 1 if OTHER has no such point. Omitted points (SEQNO/0) never count as shared.
+# Finds where OTHER forked from LINEAGE: its first point after the last shared one. It sets the caller's
+# fork_seqno to that point's seqno, and returns 1 if OTHER has no such point. Omitted points (SEQNO/0) never
+# count as shared.
 find_lineage_fork() { # LINEAGE OTHER
     local -a points=()
     local i
@@ -49,9 +50,9 @@ longer_lineage() { # LINEAGE OTHER
     fi
 }
 
-# Returns this member's lineage. A bootstrap that ended before it recorded its first view admitted no joiner and
-# changed nothing, so its point is ignored, however often it is retried.
-read_lineage() { # PHASE DATA UUID SEQNO  (after read_view)
+# Returns this member's lineage. A bootstrap that ended before it recorded its first view admitted no joiner
+# and changed nothing, so its point is ignored, however often it is retried. Call read_view first.
+read_lineage() { # PHASE DATA UUID SEQNO
     local lineage="" before="" last
     { IFS= read -r lineage && IFS= read -r before; } 2>/dev/null <"$keep_dir/lineage"
     lineage=${lineage:--}
@@ -70,16 +71,18 @@ extend_lineage() { # UUID SEQNO
     read_view
     read_view_run "$1" "$2"
     rm -f "$keep_dir/ahead"
-    [[ $quiet != - ]] || rm -f "$keep_dir/quiet" # later seqnos will be reused; the sync below covers this
+    # Later seqnos will be reused. The sync below covers this removal.
+    [[ $quiet != - ]] || rm -f "$keep_dir/quiet"
     read_lineage parked position "$1" "$2"
     before=$result
     note_durably "$keep_dir/lineage" "$(lineage_with "$before" "$2" "$(new_id | head -c 12)")"$'\n'"$before"
 }
 
-# Updates the lineage from Primary peers, which may have been bootstrapped again since this member copied theirs.
-# SEQNO is a Primary view in which all members had this member's lineage. If a peer forked before SEQNO, this member
-# has diverged: then nothing is updated, and the status is 2.
-update_lineage() { # UUID [SEQNO]  (answers on stdin)
+# Updates the lineage from Primary peers, which may have been bootstrapped again since this member copied
+# theirs. SEQNO is a Primary view in which all members had this member's lineage. If a peer forked before
+# SEQNO, this member has diverged: then nothing is updated, and the status is 2. The peers' answers are on
+# stdin.
+update_lineage() { # UUID [SEQNO]
     local result line own lineage fork_seqno
     read_note "$keep_dir/lineage" -
     own=$result lineage=$result

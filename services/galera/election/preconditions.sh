@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Rules 2 to 6: no member is Primary, but this member cannot take part in an election, or not yet.
-# Reads: self, answered and field. decide.sh describes them, and what a rule returns.
+# The rules read self, answered and field. decide.sh describes them, and what a rule returns.
 
 # Rule 2. A peer that is changing its state may be Primary in a moment, or report a higher position.
 _rule_wait_for_changing_peers() {
@@ -73,7 +73,8 @@ _rule_initial_bootstrap() {
     fi
 }
 
-_is_blank() { # MEMBER: does it have neither data nor a view?
+# Returns 0 if the member has neither data nor a view.
+_is_blank() { # MEMBER
     [[ ${field[$1.view]} == - && (${field[$1.data]} == none || ${field[$1.data]} == null) ]]
 }
 

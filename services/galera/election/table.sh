@@ -1,7 +1,8 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2004 # the arrays are decide's own, and associative
-# Parses the input of decide.sh into the arrays known (members that answered), conflict (members that answered with
-# two epochs) and field (MEMBER.KEY), and has the predicates that the rules share. Pure, like decide.sh.
+# shellcheck disable=SC2004 # The arrays belong to decide, and are associative.
+# Parses the input of decide.sh into the arrays known (members that answered), conflict (members that answered
+# with two epochs) and field (MEMBER.KEY), and has the predicates that the rules share. Like decide.sh, it has
+# no side effects.
 
 readonly _uuid='[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'
 readonly _name='[A-Za-z0-9][A-Za-z0-9._-]*'
@@ -29,7 +30,8 @@ _parse_answer() {
     local pair key
     for pair in $1; do
         key=${pair%%=*}
-        [[ $pair == [a-z]*=* && -z ${fields[$key]-} ]] || return 0 # malformed: ignore the whole answer
+        # A malformed pair invalidates the whole answer.
+        [[ $pair == [a-z]*=* && -z ${fields[$key]-} ]] || return 0
         fields[$key]=${pair#*=}
     done
     _is_valid_answer || return 0
@@ -45,9 +47,10 @@ _parse_answer() {
     done
 }
 
-# Bash compiles a regular expression at each match, and a large repetition bound costs more than everything else here.
-# So the lengths of fields that every answer has are compared separately.
-_is_valid_answer() { # of the array a
+# Validates the array `fields` of _parse_answer. Bash compiles a regular expression at each match, and a large
+# repetition bound costs more than everything else here. So the lengths of fields that every answer has are
+# compared separately.
+_is_valid_answer() {
     local number='(0|[1-9][0-9]{0,17})' name
     [[ ${fields[member]-} =~ ^$_name$ && ${#fields[member]} -le 63 ]] || return 1
     [[ ${fields[epoch]-} =~ ^[0-9a-f]+$ && ${#fields[epoch]} -ge 8 && ${#fields[epoch]} -le 64 ]] || return 1
@@ -79,7 +82,7 @@ _in_list() { [[ ,$2, == *,"$1",* ]]; } # NAME LIST
 
 _position_of() { printf '%s:%s' "${field[$1.uuid]}" "${field[$1.seqno]}"; }
 
-# Sorts the named array in byte order. Insertion sort, since tables are small.
+# Sorts the named array in byte order. It uses insertion sort, since tables are small.
 _sort() { # ARRAY
     local -n items=$1
     local i j item
@@ -93,9 +96,10 @@ _sort() { # ARRAY
     done
 }
 
-# Has MEMBER's data diverged from LINEAGE? Sets parting to the seqno of the fork. There are two cases: LINEAGE was
-# bootstrapped from a point before the end of MEMBER's data; or MEMBER's branch was bootstrapped from a point that
-# both it and LINEAGE have passed. SEQNO is the position of LINEAGE's data, or "" if it runs and still advances.
+# Returns 0 if MEMBER's data has diverged from LINEAGE, and sets the caller's fork_seqno to the seqno of the
+# fork. There are two cases: LINEAGE was bootstrapped from a point before the end of MEMBER's data; or
+# MEMBER's branch was bootstrapped from a point that both it and LINEAGE have passed. SEQNO is the position of
+# LINEAGE's data, or "" if it runs and still advances.
 _has_diverged() { # MEMBER LINEAGE SEQNO
     local own_lineage=${field[$1.lineage]} own_seqno=${field[$1.seqno]} other_lineage=$2 other_seqno=$3
     local earliest=""
@@ -112,8 +116,9 @@ _has_diverged() { # MEMBER LINEAGE SEQNO
     [[ -n $fork_seqno ]]
 }
 
-# Are two Primary members of one cluster UUID in disjoint views? That means two components, not a view change in
-# progress: views are recorded before they take effect, so the views of one component's members always overlap.
+# Returns 0 if two Primary members of one cluster UUID are in disjoint views. That means two components, not a
+# view change in progress: views are recorded before they take effect, so the views of one component's members
+# always overlap.
 _in_disjoint_views() { # MEMBER OTHER
     local name
     [[ ${field[$1.uuid]} == "${field[$2.uuid]}" ]] && _shows_own_view "$1" && _shows_own_view "$2" || return 1
@@ -124,13 +129,14 @@ _in_disjoint_views() { # MEMBER OTHER
 
 _shows_own_view() { _in_list "$1" "${field[$1.view]}" && [[ ${field[$1.view_uuid]} == "${field[$1.uuid]}" ]]; }
 
-# Was OTHER's component bootstrapped or promoted without MEMBER's, and not the reverse? Sets parting.
+# Returns 0 if OTHER's component was bootstrapped or promoted without MEMBER's, and not the reverse. It sets
+# the caller's fork_seqno.
 _was_left_behind() { # MEMBER OTHER
     ! find_lineage_fork "${field[$2.lineage]}" "${field[$1.lineage]}" &&
         find_lineage_fork "${field[$1.lineage]}" "${field[$2.lineage]}"
 }
 
-_verdict() { # verdict code reason until [key value]...
+_verdict() { # VERDICT CODE REASON UNTIL [KEY VALUE]...
     printf 'verdict=%s\ncode=%s\nreason=%s\nuntil=%s\n' "$1" "$2" "$3" "$4"
     shift 4
     while (($# >= 2)); do

@@ -1,10 +1,11 @@
 # shellcheck shell=bash
-# Voting prevents two simultaneous bootstraps, whichever peers each candidate reached. A candidate needs the vote of
-# every member that answered or is required, and each member, the candidate too, votes for one candidate at a time.
+# Voting prevents two simultaneous bootstraps, whichever peers each candidate reached. A candidate needs the
+# vote of every member that answered or is required, and each member, the candidate too, votes for one
+# candidate at a time.
 #
-# A vote (a "promise") is stored in the volume as MEMBER/EPOCH/ATTEMPT and never expires. It ends when the candidate
-# releases it, answers with another epoch or is no longer a candidate, when a member is Primary, or when the operator
-# declares the candidate absent.
+# A vote is stored in the volume as MEMBER/EPOCH/ATTEMPT and never expires. It ends when the candidate
+# releases it, answers with another epoch or is no longer a candidate, when a member is Primary, or when the
+# operator declares the candidate absent.
 
 read_vote() { read_note "$keep_dir/vote" -; }
 current_vote() { noted "$keep_dir/vote" -; }
@@ -18,7 +19,8 @@ _with_vote_locked() {
     return "$status"
 }
 
-# Prints granted, or the reason for refusing. A voter grants only in the epoch whose position the candidate saw.
+# Prints granted, or the reason for refusing. A voter grants only in the epoch whose position the candidate
+# saw.
 grant_vote() { # MEMBER EPOCH ATTEMPT EPOCH_OF_THE_VOTER
     _with_vote_locked _grant_vote "$@"
 }
@@ -40,8 +42,9 @@ _grant_vote() {
     if note_durably "$keep_dir/vote" "$1/$2/$3"; then printf 'granted'; else printf 'unwritable'; fi
 }
 
-# Enters the phase joining, in which no vote is granted; fails if a vote was granted after PROMISE was read.
-begin_joining() { # PROMISE
+# Enters the phase joining, in which no vote is granted. It fails if a vote was granted after PRIOR_VOTE was
+# read.
+begin_joining() { # PRIOR_VOTE
     _with_vote_locked _begin_joining "$1"
 }
 
@@ -51,7 +54,8 @@ _begin_joining() {
     [[ $latest_vote == - || $latest_vote == "$1" ]] && set_phase joining
 }
 
-release_vote() { _with_vote_locked _release_vote "$1"; } # MEMBER/EPOCH/ATTEMPT; releases only this exact vote
+# Releases this exact vote, and no other.
+release_vote() { _with_vote_locked _release_vote "$1"; } # MEMBER/EPOCH/ATTEMPT
 
 _release_vote() {
     local result
@@ -59,8 +63,9 @@ _release_vote() {
     [[ $result != "$1" ]] || rm -f "$keep_dir/vote"
 }
 
-# Releases PROMISE if the answers show that it is obsolete. It must have been read before they were requested.
-release_obsolete_vote() { # PROMISE  (answers on stdin)
+# Releases VOTE if the answers on stdin show that it is obsolete. It must have been read before they were
+# requested.
+release_obsolete_vote() { # VOTE
     local result member=${1%%/*} epoch line
     [[ $1 != - && -n $1 ]] || return 0
     epoch=${1#*/} epoch=${epoch%%/*}
@@ -76,9 +81,10 @@ release_obsolete_vote() { # PROMISE  (answers on stdin)
     [[ ,$(absent_members), != *,"$member",* ]] || release_vote "$1"
 }
 
-# Requests every voter's vote for the attempt vote_attempt. On success this member holds all of them and its own;
-# otherwise it releases them, and vote_refused has the reason.
-collect_votes() { # VOTERS(comma list)  (answers on stdin)
+# Requests every voter's vote for the attempt vote_attempt. On success this member holds all of them and its
+# own; otherwise it releases them, and vote_refused has the reason. VOTERS is a comma-separated list, and
+# their answers are on stdin.
+collect_votes() { # VOTERS
     local result line member epoch answers granted
     answers=$(cat)
     read_note "$run_dir/epoch"
@@ -102,7 +108,8 @@ collect_votes() { # VOTERS(comma list)  (answers on stdin)
     done <<<"$answers"
 }
 
-release_all_votes() { # (answers on stdin)
+# Releases this member's own vote, and those of the members whose answers are on stdin.
+release_all_votes() {
     local result line
     while IFS= read -r line; do
         read_field "$line" address
@@ -112,14 +119,16 @@ release_all_votes() { # (answers on stdin)
     release_vote "$GALERA_MEMBER/$result/$vote_attempt"
 }
 
-voters_for() { # PROMISE  (answers on stdin) -> the members that show this exact vote, sorted
+# Prints a sorted list of the members whose answers on stdin show this exact vote.
+voters_for() { # VOTE
     local line
     while IFS= read -r line; do
         [[ $(answer_field "$line" vote) != "$1" ]] || printf '%s\n' "$(answer_field "$line" member)"
     done | LC_ALL=C sort | paste -sd, -
 }
 
-_request_vote() { # ANSWER_LINE ATTEMPT -> granted, or why not
+# Requests the vote of the member that sent ANSWER. It prints granted, or the reason for the refusal.
+_request_vote() { # ANSWER ATTEMPT
     local result epoch reply
     read_field "$1" epoch
     epoch=$result

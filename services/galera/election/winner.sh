@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Rules 9 and 10: every required member has reported its position, and the member with the best data wins.
-# Reads: self, answered and field. decide.sh describes them, and what a rule returns. VIEW and REQUIRED come
-# from last_view.sh.
+# The rules read self, answered and field. decide.sh describes them, and what a rule returns. VIEW and
+# REQUIRED come from last_view.sh.
 
 # Rule 9. If two required members each hold transactions that the other lacks, any winner would lose some.
 _rule_park_for_diverged_members() { # VIEW REQUIRED
@@ -18,13 +18,14 @@ _rule_park_for_diverged_members() { # VIEW REQUIRED
     return 1
 }
 
-_is_required_copy() { # MEMBER REQUIRED: is it in that list, with data that counts?
+# Returns 0 if the member is in the list REQUIRED and has data that counts.
+_is_required_copy() { # MEMBER REQUIRED
     _in_list "$1" "$2" && _has_cluster_data "$1" && ! _is_superseded "$1"
 }
 
 # Sets the variable named PEER to a required member from whose history MEMBER has diverged, or returns 1.
 _find_diverged_peer() { # PEER MEMBER REQUIRED
-    # shellcheck disable=SC2034 # _parted sets parting
+    # shellcheck disable=SC2034 # _has_diverged sets fork_seqno.
     local member=$2 required=$3 peer fork_seqno
     for peer in "${answered[@]}"; do
         if [[ $peer != "$member" ]] && _is_required_copy "$peer" "$required" &&
@@ -98,7 +99,7 @@ _is_better() { # MEMBER OTHER
     elif _rank_schema_change rank "$1" && _rank_schema_change other_rank "$2"; then
         ((rank > other_rank))
     else
-        return 1 # a release that reports no flaw decides by name, and all members must reach the same winner
+        return 1 # A release that reports no flaw decides by name, and all members must reach the same winner.
     fi
 }
 
@@ -106,10 +107,11 @@ _is_better() { # MEMBER OTHER
 # older scripts, so operations/galera/overrides.py has these numbers too; a test compares the two.
 _rank_schema_change() { # RANK MEMBER
     case ${field[$2.flaw]} in
-    filled) printf -v "$1" 3 ;;   # it has the rows of its last CREATE TABLE ... SELECT, perhaps the only copy
-    no) printf -v "$1" 2 ;;       # no schema change was interrupted
-    ddl) printf -v "$1" 1 ;;      # it may hold part of a schema change, or lack its last write
-    unfilled) printf -v "$1" 0 ;; # it has the table of its last CREATE TABLE ... SELECT, but no rows in it
+    # It has the rows of its last CREATE TABLE ... SELECT, perhaps the only copy.
+    filled) printf -v "$1" 3 ;;
+    no) printf -v "$1" 2 ;;       # No schema change was interrupted.
+    ddl) printf -v "$1" 1 ;;      # It may hold part of a schema change, or lack its last write.
+    unfilled) printf -v "$1" 0 ;; # It has the table of its last CREATE TABLE ... SELECT, but no rows in it.
     *) return 1 ;;
     esac
 }

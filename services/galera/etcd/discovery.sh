@@ -1,12 +1,14 @@
 # shellcheck shell=bash
-# Peer discovery in mode `homogeneous`: every few seconds, each member registers its address and state in etcd, under a
-# lease, so that a dead member's entry expires. etcd also records what must happen only once:
+# This file discovers peers in mode `homogeneous`. Every few seconds, each member registers its address and
+# state in etcd, under a lease, so that a dead member's entry expires. etcd also records what must happen only
+# once:
 #   /galera/CLUSTER/nodes/MEMBER   a member's address, state, uuid, seqno and SST bytes, under its lease
 #   /galera/CLUSTER/initialized    the permit of the initial bootstrap; written once
 #   /galera/CLUSTER/uuid           the cluster UUID; written once
 #   /galera/CLUSTER/bootstrap      the member that is bootstrapping, under its lease
-# The rules of decide.sh still apply: etcd supplies addresses, and peers are queried directly. While etcd is down, no
-# member may bootstrap, but a Primary component is still found through the DNS name that Synced members share.
+# The rules of decide.sh still apply: etcd supplies addresses, and peers are queried directly. While etcd is
+# down, no member may bootstrap, but a Primary component is still found through the DNS name that Synced
+# members share.
 
 . "${BASH_SOURCE[0]%/*}/etcd.sh"
 
@@ -15,6 +17,8 @@ readonly lease_seconds=10
 root_key=/galera/$GALERA_CLUSTER_NAME
 readonly _etcd_down_reason="etcd does not answer, and without it a member cannot bootstrap"
 
+# Registers this member, and keeps it registered. It sets announced_address, the address in this member's
+# entry.
 start_discovery() {
     [[ ${GALERA_ETCD-} =~ ^[A-Za-z0-9.-]+:[0-9]+(,[A-Za-z0-9.-]+:[0-9]+)*$ ]] || { say "GALERA_ETCD names no etcd" && exit 1; }
     announced_address=$(own_address)
@@ -22,7 +26,8 @@ start_discovery() {
     registration_loop &
 }
 
-end_discovery() { # after the server has exited, so that peers need not wait for the lease to expire
+# Revokes the lease after the server has exited, so that peers need not wait for it to expire.
+end_discovery() {
     local lease
     lease=$(noted "$run_dir/lease")
     : >"$run_dir/unregistered"
@@ -58,6 +63,8 @@ register_member() {
     release_claim
 }
 
+# Records that etcd does not answer, and logs that at most every 30 s. It keeps the time in
+# outage_reported_at.
 _report_etcd_down() {
     if [[ ! -e $run_dir/etcd_silent ]] || ((SECONDS - ${outage_reported_at:-0} >= 30)); then
         say "etcd does not answer (${GALERA_ETCD//,/, }): until it does, this member can join but not bootstrap"
@@ -66,6 +73,7 @@ _report_etcd_down() {
     : >"$run_dir/etcd_silent"
 }
 
+# Prints the id of this member's lease, which it renews or else replaces.
 _valid_lease() {
     local result lease
     read_note "$run_dir/lease"
@@ -100,7 +108,8 @@ own_entry() { # PHASE
         "$GALERA_MEMBER" "$announced_address" "$state" "$uuid" "$seqno" "${bytes:-0}"
 }
 
-running_state() { # PHASE -> wsrep_local_state_comment and wsrep_last_committed, if the server answers
+# Prints wsrep_local_state_comment and wsrep_last_committed, if the server answers.
+running_state() { # PHASE
     local client name value
     local -A server_vars=()
     client=$(program mariadb mysql) || return 1
@@ -117,7 +126,7 @@ write_lines() { # FILE LINES
     temp_file=$(mktemp "$1.XXXXXXXX") && printf '%s\n' "$2" >"$temp_file" && mv -f "$temp_file" "$1"
 }
 
-# ---- finding peers -----------------------------------------------------------------------------------------------
+# ---- finding peers -----------------------------------------------------------------------------------------
 
 # Uses both sources: etcd lists members that are not healthy yet, and DNS works when etcd is down.
 all_member_addresses() { registered_peers; resolved_lines; }
@@ -126,7 +135,8 @@ peer_addresses() {
     { registered_peers && resolved_peers; } | sort -u | without_own_addresses
 }
 
-registered_peers() { # the members' addresses, as last read from etcd
+# Prints the members' addresses, as they were last read from etcd.
+registered_peers() {
     local value entry
     [[ -r $run_dir/registered && ! -e $run_dir/etcd_silent ]] || return 0
     while read -r value; do
@@ -135,7 +145,7 @@ registered_peers() { # the members' addresses, as last read from etcd
     done <"$run_dir/registered"
 }
 
-# ---- claims that etcd arbitrates ---------------------------------------------------------------------------------
+# ---- claims that etcd arbitrates ---------------------------------------------------------------------------
 
 # Refuses a Primary component with a UUID other than the recorded one. If etcd is down, our own data decides.
 claim_join() { # UUID
@@ -145,8 +155,8 @@ claim_join() { # UUID
         "you stop the wrong cluster, or correct $root_key/uuid in etcd"
 }
 
-# Allowed only with the first permit used, and only until the cluster has a UUID, so an interrupted attempt can
-# resume.
+# The initial bootstrap is allowed only with the first permit used, and only until the cluster has a UUID, so
+# an interrupted attempt can resume.
 claim_initial_bootstrap() { # PERMIT
     local first_permit recorded_uuid
     if ! { first_permit=$(etcd_value "$root_key/initialized") && recorded_uuid=$(etcd_value "$root_key/uuid"); }; then
@@ -177,8 +187,8 @@ claim_bootstrap() { # UUID
     fi
 }
 
-# In one transaction: checks that no other member bootstraps and that the values read still hold, and takes the claim
-# under our lease.
+# Checks that no other member bootstraps and that the values read still hold, and takes the claim under our
+# lease, all in one transaction.
 _claim() { # COMPARISONS WRITES
     local lease claim_value outcome
     claim_value="$GALERA_MEMBER $(noted "$run_dir/epoch") $(new_id)"
@@ -187,7 +197,7 @@ _claim() { # COMPARISONS WRITES
     note "$run_dir/claim" "$claim_value"
     rm -f "$run_dir/remembered"
     outcome=$(etcd_txn "$(txn_absent "$root_key/bootstrap"),$1" "${2:+$2,}$(txn_put "$root_key/bootstrap" "$claim_value" "$lease")")
-    if [[ $outcome != yes ]]; then # the write may have succeeded although its reply was lost
+    if [[ $outcome != yes ]]; then # The write may have succeeded although its reply was lost.
         [[ $(etcd_value "$root_key/bootstrap") != "$claim_value" ]] || return 0
         _refuse "etcd records that another member is bootstrapping" "that member is Primary, or its lease of $lease_seconds s expires"
     fi
@@ -198,7 +208,8 @@ _refuse() { # REASON UNTIL
     return 1
 }
 
-# The first Primary member records the cluster UUID. An etcd that lost its data gets it from a running Primary member.
+# The first Primary member records the cluster UUID. An etcd that lost its data gets it from a running Primary
+# member.
 record_cluster_uuid() {
     local result uuid
     [[ ! -e $run_dir/remembered ]] && read_phase && [[ $result == primary ]] || return 0
@@ -208,7 +219,8 @@ record_cluster_uuid() {
     [[ -z $(etcd_txn "$(txn_absent "$root_key/uuid")" "$(txn_put "$root_key/uuid" "$uuid")") ]] || : >"$run_dir/remembered"
 }
 
-release_claim() { # once the bootstrap has succeeded or failed
+# Releases the claim once the bootstrap has succeeded or failed.
+release_claim() {
     local result claim
     read_note "$run_dir/claim"
     claim=$result

@@ -1,18 +1,20 @@
 # shellcheck shell=bash
-# A client for etcd's v3 JSON gateway, over TLS with a client certificate. It uses socat, which the image has for SST.
+# This is a client for etcd's v3 JSON gateway, over TLS with a client certificate. It uses socat, which the
+# image has for SST.
 #
-# Keys and values are base64 and numbers are digit strings, so a response has no escapes, and no white space or
-# brackets inside strings. A response that does not match exactly counts as none: nothing is known, so nothing is
-# allowed.
+# Keys and values are base64 and numbers are digit strings, so a response has no escapes, and no white space
+# or brackets inside strings. A response that does not match exactly counts as none: nothing is known, so
+# nothing is allowed.
 
-: "${etcd_max_bytes:=262144}" # bytes; a longer response is truncated, and so rejected
+: "${etcd_max_bytes:=262144}" # A longer response is truncated, and so rejected.
 readonly etcd_timeout=3
 readonly _b64='[A-Za-z0-9+/]*={0,2}' _digits='"[0-9]{1,20}"'
 readonly _header='"header":\{("[a-z_]+":"[0-9]+",?)*\}'
 
 b64() { printf '%s' "$1" | base64 -w0; }
 
-# Prints the response body from the first endpoint that answers, starting with the one that answered last time.
+# Prints the response body from the first endpoint that answers, starting with the one that answered last
+# time.
 etcd_call() { # PATH BODY
     local result last endpoint
     read_note "$run_dir/etcd_endpoint"
@@ -28,8 +30,8 @@ etcd_call() { # PATH BODY
 
 _etcd_request() { # ENDPOINT PATH BODY
     local reply body
-    # HTTP/1.0 avoids chunked responses. shut-none keeps the connection open for writing, because the server treats a
-    # half-close as a cancelled request.
+    # HTTP/1.0 avoids chunked responses. shut-none keeps the connection open for writing, because the server
+    # treats a half-close as a cancelled request.
     reply=$(printf 'POST %s HTTP/1.0\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %s\r\n\r\n%s' \
         "$2" "$1" "${#3}" "$3" | timeout "$etcd_timeout" socat "-t$etcd_timeout" - "$(_etcd_address "$1"),shut-none" 2>/dev/null |
         head -c "$etcd_max_bytes" | tr '\000' '\001')
@@ -40,8 +42,8 @@ _etcd_request() { # ENDPOINT PATH BODY
     printf '%s' "$body"
 }
 
-# Prints the socat address. The certificate is beside the members' own (tls.sh) if they have that volume, and may
-# change between requests. While it is missing, requests fail instead of falling back to plain text.
+# Prints the socat address. The certificate is beside the members' own (tls.sh) if they have that volume, and
+# may change between requests. While it is missing, requests fail instead of falling back to plain text.
 _etcd_address() { # ENDPOINT
     local files
     if [[ -n ${GALERA_TLS_CLIENTS-} ]]; then
@@ -55,13 +57,13 @@ _etcd_address() { # ENDPOINT
     printf 'OPENSSL:%s,connect-timeout=2,verify=1,%s' "$1" "$files"
 }
 
-# ---- keys and values ---------------------------------------------------------------------------------------------
+# ---- keys and values ---------------------------------------------------------------------------------------
 
 # Prints the value of KEY, or of every key under it if it ends in a slash: in base64, one per line.
 etcd_values() { # KEY
     local body query rest list=""
     query="\"key\":\"$(b64 "$1")\""
-    [[ $1 != */ ]] || query+=",\"range_end\":\"$(b64 "${1%/}0")\"" # "0" follows "/" in ASCII
+    [[ $1 != */ ]] || query+=",\"range_end\":\"$(b64 "${1%/}0")\"" # "0" follows "/" in ASCII.
     body=$(etcd_call /v3/kv/range "{$query}") || return 1
     [[ $body =~ ^\{$_header(,\"kvs\":\[(.*)\])?(,\"count\":$_digits)?\}$ ]] || return 1
     rest=${BASH_REMATCH[3]}
@@ -73,15 +75,16 @@ etcd_values() { # KEY
     printf '%s' "$list"
 }
 
-etcd_value() { # KEY; prints its value, or nothing if it does not exist; fails if etcd does not answer
+# Prints the key's value, or nothing if it does not exist. It fails if etcd does not answer.
+etcd_value() { # KEY
     local found
     found=$(etcd_values "$1") || return 1
     [[ -z $found ]] || base64 -d <<<"$found"
 }
 
-# A transaction: the writes happen only if every comparison holds.
-# COMPARISONS and WRITES are the output of absent, equal, put and drop, joined by commas.
-etcd_txn() { # COMPARISONS WRITES -> yes | no; fails if the outcome is unknown
+# Runs a transaction, whose writes happen only if every comparison holds. It prints yes or no, and fails if
+# the outcome is unknown. The arguments are the output of the txn_* functions, joined by commas.
+etcd_txn() { # COMPARISONS WRITES
     local body
     body=$(etcd_call /v3/kv/txn "{\"compare\":[$1],\"success\":[$2]}") || return 1
     if [[ $body =~ ^\{$_header,\"succeeded\":true(,\"responses\":\[.*\])?\}$ ]]; then
@@ -101,16 +104,18 @@ txn_put() { # KEY VALUE [LEASE]
     printf '{"request_put":{"key":"%s","value":"%s"%s}}' "$(b64 "$1")" "$(b64 "$2")" "${3:+,\"lease\":\"$3\"}"
 }
 
-# ---- leases ------------------------------------------------------------------------------------------------------
+# ---- leases ------------------------------------------------------------------------------------------------
 
-etcd_grant() { # SECONDS -> the lease's id
+# Creates a lease and prints its id.
+etcd_grant() { # SECONDS
     local body
     body=$(etcd_call /v3/lease/grant "{\"TTL\":\"$1\"}") || return 1
     [[ $body =~ ^\{$_header,\"ID\":\"([0-9]{1,19})\",\"TTL\":$_digits\}$ ]] || return 1
     printf '%s' "${BASH_REMATCH[2]}"
 }
 
-etcd_renew() { # LEASE; 0 renewed, 1 expired, 2 unknown
+# Returns 0 if the lease was renewed, 1 if it has expired, and 2 if that is unknown.
+etcd_renew() { # LEASE
     local body
     body=$(etcd_call /v3/lease/keepalive "{\"ID\":\"$1\"}") || return 2
     [[ $body =~ ^\{\"result\":\{$_header,\"ID\":\"$1\"(,\"TTL\":\"([0-9]{1,10})\")?\}\}$ ]] || return 2

@@ -1,20 +1,23 @@
 # shellcheck shell=bash
-# Runs each event (CREATE EVENT) on one member, once per due time. By default, an event runs on every member whose
-# data came with it; a new event runs only on the member that received the statement, and stops when that member is
-# lost.
+# Runs each event (CREATE EVENT) on one member, once per due time. By default, an event runs on every member
+# whose data came with it; a new event runs only on the member that received the statement, and stops when
+# that member is lost.
 #
-# So event_scheduler is on at one member only, the runner, and the setting acts as a switch for the whole cluster: the
-# configured value, until somebody sets it manually. Members coordinate through a table, the register (register.sh).
-# The runner records there which events it has started, and its successor at once starts whatever fell due since.
+# So event_scheduler is on at one member only, the runner, and the setting acts as a switch for the whole
+# cluster: the configured value, until somebody sets it manually. Members coordinate through a table, the
+# register (register.sh). The runner records there which events it has started, and its successor at once
+# starts whatever fell due since.
 
 readonly runner_file=$run_dir/runs-events handover_file=$run_dir/leaves-events
 
-# ---- before a server starts ------------------------------------------------------------------------------------------
+# ---- before a server starts --------------------------------------------------------------------------------
 
-# The server starts with the scheduler off, since its data may come from another member. Saves the configured value.
+# The server starts with the scheduler off, since its data may come from another member. This saves the
+# configured value, and prints the option that overrides it.
 scheduler_option() {
     local server scheduler_setting=$scheduler_default
-    if grep -rqsi event "$config_dir"; then # only then ask the server, which knows every spelling
+    if grep -rqsi event "$config_dir"; then
+        # Only then is it worth asking the server, which knows every spelling.
         server=$(program mariadbd mysqld) || return 0
         scheduler_setting=$(as_mysql "$server" --defaults-file="$run_dir/my.cnf" --verbose --help 2>/dev/null |
             awk '$1 == "event-scheduler" { print $2 }')
@@ -24,12 +27,24 @@ scheduler_option() {
     [[ $scheduler_setting != ON ]] || printf -- --event-scheduler=OFF
 }
 
-# ---- while the server runs -------------------------------------------------------------------------------------------
+# ---- while the server runs ---------------------------------------------------------------------------------
 
+# Coordinates the events for as long as the container runs. The functions in this file and in register.sh
+# share its locals:
+#   scheduler_state        the value of event_scheduler that this loop last set; any other was set manually
+#   scheduler_setting      the configured event_scheduler (ON, OFF or DISABLED), or ON if a user switched it on
+#                          before the register existed; a new register starts with it
+#   configured             the configured value, until it has been written to the register
+#   interval               the seconds until the next poll; 5 if run_events_sql cannot open a session
+#   events_in, events_out  the pipes to and from the SQL client (open_events_session)
+#   request_id, answer     the number and the output of the last statements (run_events_sql)
+#   last_error             the error that was logged last (log_event_error)
+#   view, members          the current view, and its members' names, oldest first (load_view_members)
+#   vacant_since           when this member noticed that there is no runner (act_on_event_role)
 events_loop() {
     local result known_epoch="" scheduler_state=OFF scheduler_setting=OFF configured="" interval=1 request_id=0 answer="" events_out="" events_in="" last_error="" vacant_since=""
     local view="" members=""
-    trap '' PIPE # a closed session is reopened
+    trap '' PIPE # A closed session is reopened.
     while :; do
         pause "$interval"
         read_phase
@@ -49,8 +64,9 @@ events_loop() {
     done
 }
 
-# The configured value applies when it has changed, and when the whole cluster starts, which resets a manual setting.
-load_scheduler_setting() { # sets wished, and configured if that value applies
+# Sets scheduler_setting, and also `configured` if that value applies. The configured value applies when it
+# has changed, and when the whole cluster starts, which resets a manual setting.
+load_scheduler_setting() {
     local result
     read_note "$run_dir/scheduler" OFF
     scheduler_setting=$result configured=""
@@ -64,12 +80,14 @@ load_scheduler_setting() { # sets wished, and configured if that value applies
 coordinate_events() {
     interval=5
     if [[ ! -e $data_dir/mysql/${register#*.}.ibd ]]; then
-        configured="" # a new register starts switched on; a stale OFF would undo the manual switch that created it
-        if [[ $scheduler_setting != ON ]]; then # events were never enabled: only check occasionally
+        # A new register starts switched on. A stale OFF would undo the manual switch that created it.
+        configured=""
+        if [[ $scheduler_setting != ON ]]; then # Events were never enabled, so an occasional check is enough.
             [[ $scheduler_setting != DISABLED ]] && is_scheduler_on || return 0
             scheduler_setting=ON scheduler_state=ON
         fi
-        if ! all_coordinate_events; then # older members still run their own, so do the same
+        if ! all_coordinate_events; then
+            # Older members still run their own events, so this one does the same.
             interval=1
             [[ $scheduler_state == ON ]] || ! run_events_sql "SET GLOBAL event_scheduler = ON;" || scheduler_state=ON
             return
@@ -97,6 +115,11 @@ all_coordinate_events() {
     done < <(other_members)
 }
 
+# Reads the register and acts on it. act_on_event_role and the functions that it calls share these locals:
+#   runner, wanted   the member that runs the events, and an older member that wants to take over
+#   switch           1 if the scheduler is switched on for the cluster, otherwise 0
+#   unapplied        the number of events whose status here differs from the register's
+#   role             what this member must do (choose_event_role)
 apply_register() {
     local line actual_state="" runner="" switch="" wanted="" unapplied=0 role record_starts=""
     [[ $scheduler_state != ON ]] || record_starts=$record_starts_sql
@@ -135,11 +158,13 @@ act_on_event_role() {
         ((SECONDS - vacant_since < ${role#claim })) || claim_events "$runner"
         ;;
     esac
-    [[ $role == run || $scheduler_state == OFF ]] || stop_events # it was away, and another member took over
+    # Another member may have taken over while this one was away.
+    [[ $role == run || $scheduler_state == OFF ]] || stop_events
     ((!unapplied)) || run_events_sql "$(alter_events as-registered) $snapshot_register_sql"
 }
 
-load_view_members() { # sets members: their names, oldest first
+# Sets members to the names in the current view, oldest first.
+load_view_members() {
     local result
     read_note "$run_dir/view_now"
     [[ $result != "$view" ]] || return 0
@@ -147,9 +172,10 @@ load_view_members() { # sets members: their names, oldest first
     members=$(members_by_age "${view#* }" | cut -d ' ' -f 1 | paste -sd ' ')
 }
 
-# Chooses the runner: the writer, so that events and clients write on the same member. Live members hand the role
-# over; if the runner is gone, the oldest member claims it, or the next one if the oldest does not.
-choose_event_role() { # RUNNER WANTED "NAME ..."; sets turn: run | give NAME | want | claim SECONDS | others
+# Sets role to "run", "give NAME", "want", "claim SECONDS" or "others". The runner should be the writer, so
+# that events and clients write on the same member. Live members hand the role over. If the runner is gone,
+# the oldest member claims it, or the next one if the oldest does not.
+choose_event_role() { # RUNNER WANTED "NAME ..."
     local name rank=0 own_rank="" runner_rank="" wanted_rank=""
     for name in $3; do
         [[ $name != "$GALERA_MEMBER" ]] || own_rank=$rank
@@ -180,8 +206,8 @@ run_events() {
     say "This member now runs the cluster's events"
 }
 
-# Events start on the second, and run again if the runner dies before it has recorded the start. So poll just after
-# each second, and once more in case the server was late.
+# Events start on the second, and run again if the runner dies before it has recorded the start. So poll just
+# after each second, and once more in case the server was late.
 set_runner_interval() {
     local microseconds=$((10#${EPOCHREALTIME#*[.,]})) till=1040000
     ((microseconds >= 300000)) || till=300000
@@ -189,13 +215,16 @@ set_runner_interval() {
     printf -v interval '%d.%06d' "$(((till - microseconds) / 1000000))" "$(((till - microseconds) % 1000000))"
 }
 
-stop_events() { # running events still finish
+# Switches the scheduler off. Events that are running still finish.
+stop_events() {
     run_events_sql "SET GLOBAL event_scheduler = OFF; $record_statuses_sql $record_starts_sql" || return 1
     scheduler_state=OFF
     rm -f "$runner_file"
 }
 
-hand_events_to() { # MEMBER, or - when stopping: then a successor is named, and any other can step in
+# Makes MEMBER the runner. A stopping member passes "-": it then names a successor, and any other member can
+# step in.
+hand_events_to() { # MEMBER
     local next=-
     [[ $1 != - ]] || next=$(tr ' ' '\n' <<<"$members" | grep -vxF -m 1 "$GALERA_MEMBER")
     run_events_sql "SET GLOBAL event_scheduler = OFF; $record_statuses_sql $record_starts_sql
@@ -206,7 +235,8 @@ hand_events_to() { # MEMBER, or - when stopping: then a successor is named, and 
     say "Handed the cluster's events over to another member"
 }
 
-claim_events() { # the departed RUNNER; of two concurrent claims, Galera commits only one
+# Takes over from a runner that has left. Of two concurrent claims, Galera commits only one.
+claim_events() { # RUNNER
     run_events_sql "UPDATE $register SET status = '$GALERA_MEMBER' WHERE db = '' AND name = 'runner' AND status = '$1';
         DELETE FROM $register WHERE db = '' AND name = 'wanted';"
 }

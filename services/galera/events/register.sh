@@ -1,5 +1,6 @@
 # shellcheck shell=bash
-# The register of events: a small replicated table, and the session in which a member reads and writes it.
+# The register of events is a small replicated table. This file has its statements, and the session in which a
+# member runs them. The table has three kinds of rows:
 #   db  name      status              altered                  ran
 #   ''  'runner'  its name, or -      when it was switched     the switch: 1 on, 0 off
 #   ''  'wanted'  an older member that wants to take over
@@ -8,14 +9,12 @@
 # The member that receives a statement records the event's status, because the others get every event as
 # SLAVESIDE_DISABLED, whatever the user specified. They then correct their copies from the register.
 #
-# These functions share the locals of events_loop (events.sh), including:
-#   wished   the configured event_scheduler (ON, OFF or DISABLED), or ON if a user switched it on before the register
-#            existed. It decides whether a new register starts switched on.
-#   pace     the seconds until the next poll. ask_server sets it to 5 if it cannot open a session.
+# These functions share the locals of events_loop, which events.sh describes.
 
 readonly register=mysql.galera_swarm_events
-readonly max_catch_up=600   # seconds after which a missed due time is skipped, as after any downtime
-readonly status_record_timeout=3 # seconds to wait for the originating member to record an event's status
+readonly max_catch_up=600   # A due time that was missed by more seconds is skipped, as after any downtime.
+# The member that received a statement has this many seconds to record the event's status.
+readonly status_record_timeout=3
 
 create_register_sql() {
     cat <<-SQL
@@ -30,9 +29,10 @@ create_register_sql() {
 readonly snapshot_events_sql="REPLACE INTO mysql.galera_swarm_seen SELECT db, name, status FROM ($local_events_sql) e;"
 readonly snapshot_register_sql="REPLACE INTO mysql.galera_swarm_seen SELECT db, name, status FROM $register WHERE db <> '';"
 
-# Writes to the register that read the server's events commit in a statement of their own. With autocommit, they would
-# hold the table lock on mysql.event while they wait for their turn to commit; an earlier DROP DATABASE or ALTER EVENT
-# needs that lock, and Galera does not resolve this deadlock. Unlike BEGIN, this setting outlasts a rollback.
+# Writes to the register that read the server's events commit in a statement of their own. With autocommit,
+# they would hold the table lock on mysql.event while they wait for their turn to commit; an earlier DROP
+# DATABASE or ALTER EVENT needs that lock, and Galera does not resolve this deadlock. Unlike BEGIN, this
+# setting outlasts a rollback.
 readonly begin_writes="SET autocommit = 0;" commit_writes="COMMIT; SET autocommit = 1;"
 
 # Records the events that users changed on this member since the last poll. SLAVESIDE_DISABLED means changed
@@ -68,8 +68,9 @@ switch_scheduler_sql() { # ON | OFF
         WHERE db = '' AND name = 'runner';"
 }
 
-# One session serves all polls, since starting a client would cost more than the queries. It overrides settings with
-# which COMMIT would end it, or a write would replicate in the middle of a statement (see begin_writes).
+# One session serves all polls, since starting a client would cost more than the queries. It overrides
+# settings with which COMMIT would end it, or a write would replicate in the middle of a statement (see
+# begin_writes).
 open_events_session() {
     local client status
     client=$(program mariadb mysql) || return 1
@@ -94,7 +95,8 @@ close_events_session() {
     events_in="" events_out=""
 }
 
-run_events_sql() { # STATEMENTS; sets answer to the output and logs SQL errors; 1 if the server does not answer
+# Sets answer to the statements' output, and logs SQL errors. It returns 1 if the server does not answer.
+run_events_sql() { # STATEMENTS
     local line
     [[ -n $events_in ]] || open_events_session || { interval=5 && return 1; }
     answer=""
@@ -110,11 +112,13 @@ run_events_sql() { # STATEMENTS; sets answer to the output and logs SQL errors; 
     return 1
 }
 
-log_event_error() { # LINE; logs an error unless it repeats the last one
+# Logs an error, unless it repeats the last one.
+log_event_error() { # LINE
     local error_text=$1
     [[ ! $1 =~ ^(ERROR\ [^:]*)\ at\ line\ [0-9]+(:.*) ]] || error_text=${BASH_REMATCH[1]}${BASH_REMATCH[2]}
     case $error_text in
-    'ERROR 1213 '* | 'ERROR 1047 '* | *'Not connected to Primary'*) return ;; # a conflict, or no quorum
+    # A conflict or a loss of quorum is expected.
+    'ERROR 1213 '* | 'ERROR 1047 '* | *'Not connected to Primary'*) return ;;
     "$last_error") return ;;
     'ERROR 1045 '*) say "No event runs on this member until root@localhost has the stack's root password" ;;
     esac

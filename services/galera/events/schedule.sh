@@ -1,30 +1,32 @@
 # shellcheck shell=bash
-# Reads and changes this server's events without replicating the changes. Specific to MariaDB; another Galera flavor
-# replaces this file.
+# Reads and changes this server's events without replicating the changes. This file is specific to MariaDB,
+# and another Galera flavor replaces it.
 
-readonly scheduler_default=OFF # the server's default for event_scheduler
+readonly scheduler_default=OFF # This is the server's default for event_scheduler.
 
-# One row per event: db, name, status, and the Unix times of its last change by a user and its last start.
+# This query returns one row per event: db, name, status, and the Unix times of its last change by a user and
+# its last start.
 readonly local_events_sql="SELECT db, name, status, UNIX_TIMESTAMP(modified) AS altered,
     COALESCE(TIMESTAMPDIFF(SECOND, '1970-01-01', last_executed), 0) AS ran FROM mysql.event"
 
-# Prints SQL that either disables all locally enabled events, so that the scheduler starts with none (aside), or gives
-# events their status from the register (as-registered; see register.sh).
+# Prints SQL that either disables all locally enabled events, so that the scheduler starts with none (aside),
+# or gives events their status from the register (as-registered; see register.sh).
 #
-# Only ALTER EVENT updates the scheduler's queue. It computes the next due time from the session's timestamp, so
-# setting that to the event's last start makes a missed due time fire at once. A frequent event has missed several, so
-# the statement is repeated for each, as soon as the scheduler has taken the previous one. Everything else that ALTER
-# EVENT overwrites, such as the character set and definer, belongs to the user and is preserved.
+# Only ALTER EVENT updates the scheduler's queue. It computes the next due time from the session's timestamp,
+# so setting that to the event's last start makes a missed due time fire at once. A frequent event has missed
+# several, so the statement is repeated for each, as soon as the scheduler has taken the previous one.
+# Everything else that ALTER EVENT overwrites, such as the character set and definer, belongs to the user and
+# is preserved.
 #
-# The SQL's names, with times in Unix seconds:
-#   one.first    the event's first due time; the later due times are first + n * pace
-#   one.pace     its interval; NULL unless given in seconds or minutes, and ALTER EVENT then runs only once
-#   since        the time from which to catch up: the event's last change or start, or the scheduler's last switch,
-#                but at most max_catch_up ago (a minute for events that run more often than that)
-#   missed       the number of due times between since and now
-#   served       the latest due time that has run
-#   began        what last_executed is set to. It changes when the scheduler starts the event.
-#   looks        the polls for that change. After 2 s, the remaining due times are skipped.
+# The SQL uses these names, with times in Unix seconds:
+#   first             the event's first due time; the later ones are first + n * interval_seconds
+#   interval_seconds  NULL unless the interval is in seconds or minutes, and ALTER EVENT then runs only once
+#   since             the time from which to catch up: the event's last change or start, or the scheduler's last
+#                     switch, but at most max_catch_up ago (a minute for events that run more often than that)
+#   missed            the number of due times between since and now
+#   served            the latest due time that has run
+#   began             what last_executed is set to; it changes when the scheduler starts the event
+#   polls             the checks for that change; after 2 s, the remaining due times are skipped
 alter_events() { # aside | as-registered
     local which="e.status = 'ENABLED'" wanted="'DISABLE ON SLAVE'"
     if [[ $1 == as-registered ]]; then

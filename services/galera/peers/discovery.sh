@@ -1,18 +1,21 @@
 # shellcheck shell=bash
-# Peer discovery in mode `ordered`: all members share one name in Swarm's DNS. There is no external registry, so the
-# claim_* hooks allow every decision. Mode `homogeneous` replaces this file with etcd/discovery.sh.
+# This file discovers peers in mode `ordered`, where all members share one name in Swarm's DNS. There is no
+# external registry, so the claim_* hooks allow every decision. Mode `homogeneous` replaces this file with
+# etcd/discovery.sh.
 
 start_discovery() { :; }
 end_discovery() { :; }
 
 # Each hook may veto a decision by returning 1, with the reason in refused and refused_until.
-claim_join() { :; }      # UUID of the Primary
-claim_initial_bootstrap() { :; }     # PERMIT
-claim_bootstrap() { :; } # UUID of the cluster to bootstrap
+claim_join() { :; } # UUID
+claim_initial_bootstrap() { :; } # PERMIT
+claim_bootstrap() { :; } # UUID
 
-peer_addresses() { # one per line, without our own
+# Prints one address per line, without our own.
+peer_addresses() {
     resolved_peers | without_own_addresses
 }
 
-# Prints lines that begin with a peer's address or our own, unsorted and possibly repeated. Cheap enough for polling.
+# Prints lines that begin with a peer's address or our own, unsorted and possibly repeated. It is cheap enough
+# for polling.
 all_member_addresses() { resolved_lines; }

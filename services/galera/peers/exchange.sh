@@ -1,25 +1,27 @@
 # shellcheck shell=bash
-# The peer protocol on TCP port 4569: a request of one line, and a reply of one line plus its seal.
+# This file implements the peer protocol on TCP port 4569. A request has one line, and a reply has one line
+# plus its signature.
 #
-# The seal is a SHA-256 hash keyed with the exchange token: without the token, nobody gets a reply or can forge one.
-# The reply's seal covers the request's nonce, so an old reply cannot be replayed.
-#   request:  VERB CLUSTER MEMBER EPOCH TO_EPOCH ATTEMPT NONCE SEAL      VERB: ask | vote | release
-#   reply:    answer KEY=VALUE ...           (the line of decide.sh's table, with vote= and voted= of this member)
-#             SEAL over NONCE and that line
+# The signature is a SHA-256 hash keyed with the exchange token: without the token, nobody gets a reply or can
+# forge one. The reply's signature covers the request's nonce, so an old reply cannot be replayed.
+#   request:  VERB CLUSTER MEMBER EPOCH TO_EPOCH ATTEMPT NONCE SIGNATURE      VERB: ask | vote | release
+#   reply:    answer KEY=VALUE ...      (the line of decide.sh's table, with vote= and voted= of this member)
+#             SIGNATURE over NONCE and that line
 
 # A remembered address often belongs to a dead container, and every round of queries waits for it.
 readonly known_peer_connect_timeout=0.3
 
-sign() { # TEXT; sets sealed
+# Sets the caller's variable `signature`.
+sign() { # TEXT
     local result
     signature=""
     read_note "$run_dir/exchange_token"
     [[ -n $result ]] && signature=$(sha256sum < <(printf '%s\n%s\n%s' "$result" "$1" "$result")) && signature=${signature%% *}
 }
 
-# ---- peers whose names Docker's DNS has lost ----------------------------------------------------------------------
-# Each member records the address at which it last reached each peer, as client or server, and passes the list on in
-# its answers. An address is only a hint: whatever listens there counts only through its sealed answer.
+# ---- peers whose names Docker's DNS has lost ---------------------------------------------------------------
+# Each member records the address at which it last reached each peer, as client or server, and passes the list
+# on in its answers. An address is only a hint: whatever listens there counts only through its signed answer.
 
 record_peer() { # MEMBER ADDRESS
     local result
@@ -28,7 +30,8 @@ record_peer() { # MEMBER ADDRESS
     [[ $result == "$2" ]] || note "$peers_dir/$1" "$2" || :
 }
 
-# Prints the recorded addresses and those that peers passed on in the last round, one per line, possibly repeated.
+# Prints the recorded addresses and those that peers passed on in the last round, one per line, possibly
+# repeated.
 known_peer_addresses() {
     local result addresses
     read_known_peers
@@ -39,7 +42,8 @@ known_peer_addresses() {
     done
 }
 
-# A week, since after a long partition the peer may return as a second Primary component.
+# Forgets peers that have been outside the view for a week. It waits that long, since after a long partition
+# the peer may return as a second Primary component.
 forget_departed_peers() {
     local file
     read_view
@@ -52,7 +56,8 @@ forget_departed_peers() {
     done 2>/dev/null
 }
 
-reachable_addresses() { # ADDRESS... -> those that accept a connection
+# Prints the addresses that accept a connection.
+reachable_addresses() { # ADDRESS...
     local address
     for address; do
         socat -u /dev/null "TCP4:$address:$exchange_port,connect-timeout=$known_peer_connect_timeout" 2>/dev/null &&
@@ -60,10 +65,10 @@ reachable_addresses() { # ADDRESS... -> those that accept a connection
     done
 }
 
-# ---- answering ---------------------------------------------------------------------------------------------------
+# ---- answering ---------------------------------------------------------------------------------------------
 
-# Builds this member's answer from its state files. "-" means unknown.
-own_answer() { # [voted]
+# Prints this member's answer, which is built from its state files. "-" means unknown.
+own_answer() { # [VOTED]
     local result data uuid seqno safe flaw current_phase epoch state_epoch line quiet ahead polled_seqno flow backlog
     read_note "$run_dir/epoch" 00000000
     epoch=$result
@@ -71,10 +76,11 @@ own_answer() { # [voted]
     current_phase=$result
     read_note "$run_dir/state" "- unknown - - -"
     read -r state_epoch data uuid seqno safe flaw <<<"$result"
-    if [[ $current_phase =~ ^(primary|nonprimary)$ ]]; then # a running server's seqno is neither reported nor needed
+    if [[ $current_phase =~ ^(primary|nonprimary)$ ]]; then
+        # A running server's seqno is neither reported nor needed.
         read_note "$run_dir/status"
         uuid=${result##* } data=unknown seqno=- safe=-
-    elif [[ $state_epoch != "$epoch" ]]; then # the epoch changed between the two reads
+    elif [[ $state_epoch != "$epoch" ]]; then # The epoch changed between the two reads.
         data=unknown uuid=- seqno=- safe=-
     fi
     read_view
@@ -102,14 +108,17 @@ own_answer() { # [voted]
     printf '%s' "$line"
 }
 
-read_progress() { # MICROSECONDS; sets at, flow and backlog from stall.sh's sample; 1 if that is older
+# Sets the caller's polled_seqno, flow and backlog from stall.sh's last sample. It returns 1 if the sample is
+# older than MICROSECONDS.
+read_progress() { # MICROSECONDS
     local stamp=""
     { read -r stamp polled_seqno flow backlog <"$run_dir/progress"; } 2>/dev/null
     [[ $stamp =~ ^[0-9]+$ ]] && ((${EPOCHREALTIME/[.,]/} - stamp < $1))
 }
 
 # Returns yes if the volume has an unused bootstrap permit, and any data in it was created under that permit.
-read_permit() { # after find_state
+# The caller must have set `data`.
+read_permit() {
     local permit
     read_note "$run_dir/permit"
     permit=$result
@@ -127,7 +136,8 @@ read_override() { # NAME
     [[ $result =~ ^[a-z0-9:-]+$ ]] || result=-
 }
 
-# Prints the members that the operator declared permanently gone: from the volume, or else from the environment.
+# Prints the members that the operator declared permanently gone: from the volume, or else from the
+# environment.
 absent_members() {
     local result
     read_note "$keep_dir/operator/absent" "${GALERA_ABSENT:-}"
@@ -135,8 +145,8 @@ absent_members() {
     printf '%s' "$result"
 }
 
-# A peer half-closes the connection after its request. By default socat then waits only 0.5 s for the reply, which is
-# too short on a busy machine.
+# A peer half-closes the connection after its request. By default socat then waits only 0.5 s for the reply,
+# which is too short on a busy machine.
 listen_forever() { # PORT PROGRAM
     while :; do
         as_mysql socat -t30 -T30 "TCP4-LISTEN:$1,fork,reuseaddr,max-children=64,backlog=64" "EXEC:$2" 2>/dev/null
@@ -149,12 +159,14 @@ serve_health_checks() {
     local listener=$program_dir/lb-door handler=$program_dir/lb-health
     while perl -c "$listener" 2>/dev/null; do
         as_mysql perl "$listener" "$health_port" "$run_dir" "$handler" 10
-        pause 0.1 # two failed checks, 0.25 s apart, make a load balancer close all sessions
+        pause 0.1 # Two failed checks, 0.25 s apart, make a load balancer close all sessions.
     done
-    listen_forever "$health_port" "$handler" # for images without perl or a module (Red Hat packages them singly)
+    # Some images lack perl or one of its modules, which Red Hat packages singly.
+    listen_forever "$health_port" "$handler"
 }
 
-serve_request() { # one request on stdin, the reply on stdout; no reply without a valid seal
+# Reads one request from stdin, and prints the reply. A request without a valid signature gets none.
+serve_request() {
     local request line verb cluster from from_epoch to_epoch attempt nonce their_signature signature voted=-
     IFS= read -r -t 10 -n 1024 request || return 0
     [[ $request =~ ^[A-Za-z0-9._\ -]+$ ]] || return 0
@@ -174,13 +186,14 @@ serve_request() { # one request on stdin, the reply on stdout; no reply without 
     printf '%s\n%s\n' "$line" "$signature"
 }
 
-# ---- asking ------------------------------------------------------------------------------------------------------
+# ---- asking ------------------------------------------------------------------------------------------------
 
 resolved_lines() { timeout "$((${peer_timeout:=$((2 + extra_seconds))} + 1))" getent ahostsv4 "$GALERA_PEERS"; }
 
 resolved_peers() { resolved_lines | awk '{ print $1 }' | sort -u; }
 
-without_own_addresses() { # (addresses on stdin)
+# Filters this container's addresses out of stdin.
+without_own_addresses() {
     local own address
     own=" $(hostname -I 2>/dev/null) "
     while read -r address; do
@@ -188,22 +201,24 @@ without_own_addresses() { # (addresses on stdin)
     done
 }
 
-# Sets the timeout for a peer's answer. A dead peer does not even accept the connection, but on an overloaded machine
-# every peer is slow, and a fixed timeout might never collect all required answers.
-set_peer_timeout() { # SECONDS without a decision
+# Sets the timeout for a peer's answer. A dead peer does not even accept the connection, but on an overloaded
+# machine every peer is slow, and a fixed timeout might never collect all required answers. SECONDS is the
+# time that has passed without a decision.
+set_peer_timeout() { # SECONDS
     peer_timeout=$((2 + extra_seconds + $1 / 5))
     ((peer_timeout <= 20)) || peer_timeout=20
 }
 
-# Extends the timeout for peers that have just answered. They are alive but may be slow, as may the disk that records
-# their vote, and restarting the election costs more than waiting.
-with_longer_timeout() { # query_peer... | query_all_peers
+# Extends the timeout for peers that have just answered. They are alive but may be slow, as may the disk that
+# records their vote, and restarting the election costs more than waiting.
+with_longer_timeout() { # COMMAND...
     local peer_timeout=$((${peer_timeout:-2} + 6))
     "$@"
 }
 
-# Prints one peer's answer and its address; nothing if the peer is unreachable, too slow, or lacks the token.
-query_peer() { # ADDRESS VERB TO_EPOCH ATTEMPT [SECONDS to connect]
+# Prints one peer's answer and its address. It prints nothing if the peer is unreachable, too slow, or lacks
+# the token.
+query_peer() { # ADDRESS VERB TO_EPOCH ATTEMPT [CONNECT_SECONDS]
     local result nonce request reply line signature
     read_id
     nonce=$result
@@ -217,7 +232,8 @@ query_peer() { # ADDRESS VERB TO_EPOCH ATTEMPT [SECONDS to connect]
     printf '%s address=%s\n' "$line" "$1"
 }
 
-query_all_peers() { # queries all peers in parallel; prints one answer per line
+# Queries all peers in parallel, and prints one answer per line.
+query_all_peers() {
     local result address dir
     local -a pids=()
     local -A connect_seconds=()
@@ -237,7 +253,8 @@ query_all_peers() { # queries all peers in parallel; prints one answer per line
     rm -rf "$dir"
 }
 
-collect_answers() { # DIRECTORY with a file for each address
+# Prints the answers in the directory, which has a file for each address, and records the peers' addresses.
+collect_answers() { # DIRECTORY
     local result file line relayed=""
     for file in "$1"/*; do
         read_note "$file"
@@ -253,12 +270,14 @@ collect_answers() { # DIRECTORY with a file for each address
     [[ $result == "$relayed" ]] || note "$run_dir/passed_on" "$relayed" || :
 }
 
-election_table() { # SECONDS_WAITED  (answers of the others on stdin) -> the table for decide.sh
+# Prints the input for decide.sh. The other members' answers are on stdin.
+election_table() { # SECONDS_WAITED
     printf 'self %s\nabsent %s\n%s\n' "$GALERA_MEMBER" "$(absent_members)" "$(own_answer)"
     (($1 < 10)) || printf 'waited long\n'
     cat
 }
 
+# Returns the value of a field in an answer, or nothing if it is missing.
 read_field() { # LINE KEY
     result=" $1 "
     if [[ $result == *" $2="* ]]; then

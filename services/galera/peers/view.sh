@@ -1,11 +1,13 @@
 # shellcheck shell=bash
-# The last Primary view: the members of the cluster when this member last had quorum. notify writes it.
-# File view: UUID SEQNO NAME,NAME,...   SEQNO is -1 if the view's seqno could not be determined.
-# A Primary view consumes a seqno, like a transaction. The file quiet records the latest run of consecutive views: a
-# member that is ahead of another only by views has no transaction to lose.
-# File quiet: UUID FIRST LAST   the seqnos of that run
+# The last Primary view lists the members of the cluster when this member last had quorum. notify writes it.
+#
+# A Primary view consumes a seqno, like a transaction. So the latest run of consecutive views is recorded too:
+# a member that is ahead of another only by views has no transaction to lose. These files are in keep_dir:
+#   view    UUID SEQNO NAME,NAME,...   SEQNO is -1 if the view's seqno could not be determined
+#   quiet   UUID FIRST LAST            the seqnos of that run of views
+#   ahead   UUID NAME,NAME,...         see record_members_ahead
 
-# Sets view_uuid, view_seqno and view_members; "-" if the file is missing or malformed.
+# Sets view_uuid, view_seqno and view_members. They are "-" if the file is missing or malformed.
 read_view() {
     local result
     view_uuid=- view_seqno=- view_members=-
@@ -14,7 +16,7 @@ read_view() {
     view_uuid=${BASH_REMATCH[1]} view_seqno=${BASH_REMATCH[2]} view_members=${BASH_REMATCH[3]}
 }
 
-# The names in wsrep_notify_cmd's --members UUID/NAME/ADDRESS,..., sorted.
+# Prints a sorted list of the names in wsrep_notify_cmd's --members UUID/NAME/ADDRESS,...
 member_names() { # MEMBERS
     local entry
     for entry in ${1//,/ }; do
@@ -23,9 +25,10 @@ member_names() { # MEMBERS
     done | LC_ALL=C sort -u | paste -sd, -
 }
 
-# Prints the seqno of the newest view in the server's log if it matches UUID and NAMES; otherwise -1. The server logs
-# a view just before it calls notify, from the same thread, and in Galera 4 each Primary view has its own seqno.
-logged_seqno() { # UUID NAMES  (log on stdin)
+# Prints the seqno of the newest view in the server's log on stdin if it matches UUID and NAMES, and otherwise
+# -1. The server logs a view just before it calls notify, from the same thread, and in Galera 4 each Primary
+# view has its own seqno.
+logged_seqno() { # UUID NAMES
     awk -v uuid="$1" -v names="$2" '
         /^View:/ || /Recovered view from SST:/ { id = status = list = ""; inside = 1; next }
         inside && $1 == "id:" { id = $2; next }
@@ -44,8 +47,9 @@ logged_seqno() { # UUID NAMES  (log on stdin)
         }'
 }
 
-# Records the view. While a server runs, an older view never replaces a newer one, because an IST replays past views.
-# If the write fails, the file is removed: a missing view parks the member, whereas a stale one would mislead it.
+# Records the view. While a server runs, an older view never replaces a newer one, because an IST replays past
+# views. If the write fails, the file is removed: a missing view parks the member, whereas a stale one would
+# mislead it.
 record_view() { # UUID NAMES SEQNO
     local result
     read_note "$run_dir/newest_view" -1
@@ -59,9 +63,9 @@ record_view() { # UUID NAMES SEQNO
     (($3 < 0)) || note "$run_dir/newest_view" "$3"
 }
 
-# Tracks the run of views with consecutive seqnos, which had no transaction between them. A run is valid for one
-# branch of the history only, so it restarts after a join or a view with an unknown seqno.
-record_view_run() { # UUID SEQNO of a view
+# Tracks the run of views with consecutive seqnos, which had no transaction between them. A run is valid for
+# one branch of the history only, so it restarts after a join or a view with an unknown seqno.
+record_view_run() { # UUID VIEW_SEQNO
     local result uuid first last
     read_note "$keep_dir/quiet" "- - -1"
     read -r uuid first last <<<"$result"
@@ -74,8 +78,9 @@ record_view_run() { # UUID SEQNO of a view
     fi
 }
 
-# Sets quiet to the first seqno of the run of views that ends at this position; "-" if no recorded run ends there.
-read_view_run() { # UUID SEQNO; sets quiet
+# Sets the caller's `quiet` to the first seqno of the run of views that ends at this position, or to "-" if no
+# recorded run ends there.
+read_view_run() { # UUID SEQNO
     local result
     quiet=-
     read_note "$keep_dir/quiet"
@@ -83,14 +88,15 @@ read_view_run() { # UUID SEQNO; sets quiet
     [[ ${BASH_REMATCH[1]} != "$1" || ${BASH_REMATCH[3]} != "$2" ]] || quiet=${BASH_REMATCH[2]}
 }
 
-# Records the members of a Primary component that continued without this member. Elections then wait for them as for
-# members of the last view, so this member cannot undo the operator's promotion while they are down or unreachable.
-# File ahead: UUID NAME,NAME,...
+# Records the members of a Primary component that continued without this member. Elections then wait for them
+# as for members of the last view, so this member cannot undo the operator's promotion while they are down or
+# unreachable.
 record_members_ahead() { # UUID NAMES
     [[ $(noted "$keep_dir/ahead") == "$1 $2" ]] || note_durably "$keep_dir/ahead" "$1 $2"
 }
 
-add_members_ahead() { # PHASE, after read_view; sets ahead, and adds it to view_members
+# Sets the caller's `ahead` to those members, and adds them to view_members. Call read_view first.
+add_members_ahead() { # PHASE
     local result name
     ahead=-
     case $1 in primary | nonprimary) return ;; esac
@@ -103,7 +109,8 @@ add_members_ahead() { # PHASE, after read_view; sets ahead, and adds it to view_
 }
 
 # A joiner whose last view has none of the Primary members must not bootstrap without them if all crash now.
-widen_view() { # NAMES, with spaces between them
+# So this adds them to its view.
+widen_view() { # "NAME ..."
     local name
     read_view
     [[ $view_uuid != - && -n $1 ]] || return 0
@@ -113,7 +120,8 @@ widen_view() { # NAMES, with spaces between them
     note_durably "$keep_dir/view" "$view_uuid $view_seqno $view_members,${1// /,}"
 }
 
-newest_primary_view() { # (answers on stdin) -> the highest view seqno among Primary members, else -1
+# Prints the highest view seqno among the Primary members' answers on stdin, or else -1.
+newest_primary_view() {
     sed -n 's/.* phase=primary .* view_seqno=\([0-9-]*\) .*/\1/p' | { cat && printf '%s\n' -1; } | sort -rn | grep -m 1 -E '^-?[0-9]+$'
 }
 

@@ -1,23 +1,25 @@
 # shellcheck shell=bash
 # Replaces MariaDB's flavor.sh for Percona XtraDB Cluster 8.0 (image percona/percona-xtradb-cluster).
 #
-# From the image's Dockerfile and entrypoint (github.com/percona/percona-docker, percona-xtradb-cluster-8.0): mysqld
-# of MySQL 8, user mysql (1001), /usr/lib64/galera4/libgalera_smm.so, /etc/mysql/conf.d, socat, hostname, mysql and
-# mysqladmin; no gosu and perhaps no flock (become_mysql and take_lock have fallbacks). The log verbosity is 3,
-# because positions and views are logged as notes, such as "[WSREP] Recovered position: UUID:SEQNO".
+# According to its Dockerfile and entrypoint (github.com/percona/percona-docker, percona-xtradb-cluster-8.0),
+# the image has mysqld of MySQL 8, the user mysql (1001), /usr/lib64/galera4/libgalera_smm.so,
+# /etc/mysql/conf.d, socat, hostname, mysql and mysqladmin. It has no gosu and perhaps no flock, so
+# become_mysql and take_lock have fallbacks. The log verbosity is 3, because positions and views are logged as
+# notes, such as "[WSREP] Recovered position: UUID:SEQNO".
 
 readonly recovery_options=(--wsrep-recover --wsrep-cluster-address=gcomm:// --log-error="$run_dir/recovery.err"
     --log-error-verbosity=3 --skip-networking --innodb-buffer-pool-dump-at-shutdown=OFF
     --innodb-buffer-pool-load-at-startup=OFF)
-# Without the provider nothing is replicated, so the data has no position yet; without a binary log it includes no log
-# files. Dumps lock their tables, which strict mode forbids.
+# Without the provider nothing is replicated, so the data has no position yet; without a binary log it
+# includes no log files. Dumps lock their tables, which strict mode forbids.
 readonly setup_options=(--wsrep-provider=none --skip-networking --skip-log-bin --innodb-buffer-pool-dump-at-shutdown=OFF
     --event-scheduler=OFF --pxc-strict-mode=PERMISSIVE)
 readonly install_options=() # Only MariaDB needs any.
 
-# Strict mode is set explicitly, or the bootstrapping member would be the only one without it. Telemetry is disabled
-# with loose_, since older servers do not know the option.
-default_options() { # defaults that the user's files may override
+# Prints defaults that the user's files may override. Strict mode is set explicitly, or the bootstrapping
+# member would be the only one without it. Telemetry is disabled with loose_, since older servers do not know
+# the option.
+default_options() {
     cat <<-OPTIONS
 		[client]
 		socket=$socket
@@ -34,24 +36,26 @@ default_options() { # defaults that the user's files may override
 
 server_options() { printf '%s\n' log_error_verbosity=3 mysqlx=OFF; }
 
-# Encryption is on by default, with self-signed certificates that no other server would trust. The server would also
-# sleep 10 s before stopping so that load balancers notice; drain has already notified ours.
+# Encryption is on by default, with self-signed certificates that no other server would trust. The server
+# would also sleep 10 s before stopping so that load balancers notice; drain has already notified ours.
 cluster_options() { printf '%s\n' pxc_encrypt_cluster_traffic=OFF pxc_maint_transition_period=0; }
 
 # The method must be in wsrep_sst_allowed_methods. The server creates an account for each transfer.
 transfer_options() { printf '%s\n' wsrep_sst_method=xtrabackup-v2; }
 transfer_script_options() { printf '%s\n' sst-syslog=-1; }
 
-monitor_options() { :; } # this client uses TLS on a socket only on request
+monitor_options() { :; } # This client uses TLS on a socket only on request.
 
-# Where an SST is received, inside the data directory, unless the user sets a tmpdir. The server's script fails if the
-# directory exists, and a killed SST leaves it behind.
+# An SST is received here, inside the data directory, unless the user sets a tmpdir. The server's script fails
+# if the directory exists, and a killed SST leaves it behind.
 readonly transfer_dir=sst-xb-tmpdir
-clear_transfer() { rm -rf "${data_dir:?}/$transfer_dir"; } # never while a server runs
+clear_transfer() { rm -rf "${data_dir:?}/$transfer_dir"; } # No server may be running.
 
-foreign_flavor() { [[ ! -e $data_dir/aria_log_control ]] || printf 'MariaDB'; } # names the data's flavor, if not ours
+# Prints the flavor of the data, unless it is ours.
+foreign_flavor() { [[ ! -e $data_dir/aria_log_control ]] || printf 'MariaDB'; }
 
-install_data() { # DIR, empty -> the server's system tables and our accounts; sets failure
+# Creates the server's system tables and our accounts in an empty directory. If that fails, it sets failure.
+install_data() { # DIR
     local server
     server=$(program mysqld) || return 1
     as_mysql "$server" --defaults-file="$run_dir/my.cnf" --initialize-insecure --datadir="$1" --wsrep-provider=none \
@@ -59,11 +63,13 @@ install_data() { # DIR, empty -> the server's system tables and our accounts; se
         failure="the server cannot make its data: $(last_errors "$run_dir/install.log" "$run_dir/install.out")"
         return 1
     }
-    # root has no password yet, but only mysql and root can reach the socket. An init file would ignore errors.
+    # root has no password yet, but only mysql and root can reach the socket. An init file would ignore
+    # errors.
     run_setup_sql "$1" /dev/null "--default-time-zone=SYSTEM" time_zone_statements account_statements
 }
 
-run_setup_sql() { # DIR PASSWORD_FILE OPTION FUNCTION...: functions that print the statements; sets failure
+# Runs the statements that the functions print on a temporary server. If that fails, it sets failure.
+run_setup_sql() { # DIR PASSWORD_FILE OPTION FUNCTION...
     local part sql_file=$run_dir/founding.sql status
     (umask 077 && : >"$sql_file") || return 1
     for part in "${@:4}"; do
@@ -78,14 +84,15 @@ run_setup_sql() { # DIR PASSWORD_FILE OPTION FUNCTION...: functions that print t
     return 1
 }
 
-time_zone_statements() { # one name in the system's files is longer than its column (MySQL's bug 20545)
+# One name in the system's files is longer than its column (MySQL's bug 20545), so it is replaced.
+time_zone_statements() {
     local tool
     tool=$(program mysql_tzinfo_to_sql) || return 0
     { "$tool" /usr/share/zoneinfo 2>/dev/null || :; } | sed 's/Local time zone must be set--see zic manual page/FCTY/'
 }
 
-# The account mysql closes sessions, including root's, so it needs SYSTEM_USER. Socket authentication needs a plugin
-# that is not loaded, so it has the monitor's password, which never changes.
+# The account mysql closes sessions, including root's, so it needs SYSTEM_USER. Socket authentication needs a
+# plugin that is not loaded, so it has the monitor's password, which never changes.
 account_statements() {
     local root monitor
     root=$(sql_text "$secrets_dir/galera_root_password")
@@ -104,38 +111,42 @@ account_statements() {
 	SQL
 }
 
-# Makes a dump loadable: refuses the accounts and system tables of any other server, removes the source's GTIDs, and
-# removes the first line of a MariaDB dump, which this client cannot parse.
-adapt_dump() { # FILE (its text on stdin)
-    # shellcheck disable=SC2016 # MySQL's quotes
+# Makes a dump loadable: refuses the accounts and system tables of any other server, removes the source's
+# GTIDs, and removes the first line of a MariaDB dump, which this client cannot parse. The dump's text is on
+# stdin.
+adapt_dump() { # FILE
+    # shellcheck disable=SC2016 # The backticks are MySQL's quotes.
     LC_ALL=C sed -E '1s,^/\*M!999999\\- .*,,
         /^SET @@GLOBAL\.GTID_PURGED=/,/;$/s/.*//
         s/^USE `mysql`;$/'"$foreign_accounts_error/"
 }
 
+# Recreates our accounts, and runs the statements that the functions print. If that fails, it sets failure.
 # --skip-grant-tables allows the login; the first statement, FLUSH PRIVILEGES, enables accounts again.
-recreate_accounts() { # DIR FUNCTION...: functions that print further statements; sets failure
+recreate_accounts() { # DIR FUNCTION...
     run_setup_sql "$1" "$secrets_dir/galera_root_password" --skip-grant-tables flush_statement account_statements "${@:2}"
 }
 
 flush_statement() { printf 'FLUSH PRIVILEGES;\n'; }
 
-# Closes sessions that have been idle for a while first, then busy sessions in ever shorter pauses.
-close_idle_sessions() { # LOGIN HOSTS -> sessions that are left
+# Closes sessions that have been idle for a while first, then busy sessions in ever shorter pauses. It prints
+# the number of sessions that are left.
+close_idle_sessions() { # LOGIN HOSTS
     local left="" stage stages=("3 100" "6 20" "6 5")
-    [[ ! -s $reserved_file ]] || stages=("1 100" "14 5") # a former writer's sessions are cut after 5 s
+    [[ ! -s $reserved_file ]] || stages=("1 100" "14 5") # A former writer's sessions are cut after 5 s.
     for stage in "${stages[@]}"; do
-        # shellcheck disable=SC2086 # two words
+        # shellcheck disable=SC2086 # A stage is two arguments.
         left=$(close_idle_for "$1" "$2" $stage)
         [[ $left != 0 ]] || break
     done
     printf '%s' "$left"
 }
 
-# MySQL has no compound statements outside procedures, and a procedure would be replicated, so one session polls and
-# kills in a loop. Only our own programs use the socket. Reads of innodb_trx must be more than 0.1 s apart, or InnoDB
-# repeats its cached result. TIME_MS is specific to Percona Server.
-close_idle_for() { # LOGIN HOSTS SECONDS MILLISECONDS -> sessions that are left
+# For SECONDS, closes the sessions that have been idle for MILLISECONDS, and prints the number that are left.
+# MySQL has no compound statements outside procedures, and a procedure would be replicated, so one session
+# polls and kills in a loop. Only our own programs use the socket. Reads of innodb_trx must be more than 0.1 s
+# apart, or InnoDB repeats its cached result. TIME_MS is specific to Percona Server.
+close_idle_for() { # LOGIN HOSTS SECONDS MILLISECONDS
     local client until=$((EPOCHSECONDS + $3)) line left="" kills session_out session_in hosts
     hosts=$(host_condition "$2")
     client=$(program mysql) || return 1

@@ -2,16 +2,17 @@
 # Replaces MariaDB's schedule.sh for Percona XtraDB Cluster. Its events are in the data dictionary, which only
 # statements can change, and ALTER EVENT cannot be prepared.
 
-readonly scheduler_default=ON # the server's default for event_scheduler
+readonly scheduler_default=ON # This is the server's default for event_scheduler.
 
-# One row per event: db, name, status, and the Unix times of its last change by a user and its last start. From 8.4
-# on, the status SLAVESIDE_DISABLED is called REPLICA_SIDE_DISABLED.
+# This query returns one row per event: db, name, status, and the Unix times of its last change by a user and
+# its last start. From 8.4 on, the status SLAVESIDE_DISABLED is called REPLICA_SIDE_DISABLED.
 readonly local_events_sql="SELECT event_schema AS db, event_name AS name,
     REPLACE(status, 'REPLICA_SIDE_', 'SLAVESIDE_') AS status, UNIX_TIMESTAMP(last_altered) AS altered,
     COALESCE(UNIX_TIMESTAMP(CONVERT_TZ(last_executed, time_zone, '+00:00')), 0) AS ran FROM information_schema.events"
 
-# As for MariaDB, but a query builds the statements first. They are returned in hex, since names may contain anything,
-# and in the event's character set if that is latin1 or a utf8 variant; all others agree on ASCII.
+# This works as for MariaDB, but a query builds the statements first. They are returned in hex, since names
+# may contain anything, and in the event's character set if that is latin1 or a utf8 variant; all others agree
+# on ASCII.
 alter_events() { # aside | as-registered
     local which="e.status = 'ENABLED'" wanted="'DISABLE ON SLAVE'" tag since client connection hex
     if [[ $1 == as-registered ]]; then
@@ -34,7 +35,7 @@ alter_events() { # aside | as-registered
     while IFS=$'\t' read -r tag since client connection hex; do
         [[ $tag == alter ]] || continue
         printf 'SET character_set_client = %s, collation_connection = %s, timestamp = %s;\n' "$client" "$connection" "$since"
-        # shellcheck disable=SC2001 # only bash 5.2 could
+        # shellcheck disable=SC2001 # Only bash 5.2 can do this without sed.
         printf '%b;\n' "$(sed 's/../\\x&/g' <<<"$hex")"
     done <<<"$answer"
     printf 'SET NAMES utf8mb4; SET timestamp = DEFAULT; SET SESSION wsrep_on = ON, sql_log_bin = ON;\n'

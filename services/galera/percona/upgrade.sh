@@ -3,4 +3,4 @@
 
 check_system_tables() { :; }
 upgrade_tables_until_done() { :; }
-record_synced() { note "$run_dir/once_synced" yes; } # for health
+record_synced() { note "$run_dir/once_synced" yes; } # The container's health check reads this file.

@@ -1,14 +1,18 @@
 # shellcheck shell=bash
-# Which addresses may send a PROXY header (loadBalancer.clientAddress). Any container can join the overlay network, and
-# a load balancer's address changes, so each health check authenticates its sender with `Balancer: NUMBER DIGEST`, a
-# digest of the address and a token (components/load_balancer/client_address.py). The check passes only once the server
-# trusts that address.
-#   balancers/ADDRESS   TIME NUMBER DIGEST of the last check      trusted   ,ADDRESS,ADDRESS, as set in the server
+# This file decides which addresses may send a PROXY header (loadBalancer.clientAddress). Any container can
+# join the overlay network, and a load balancer's address changes, so each health check authenticates its
+# sender with `Balancer: NUMBER DIGEST`, a digest of the address and a token
+# (components/load_balancer/client_address.py). The check passes only once the server trusts that address.
+# These files are in run_dir:
+#   balancers/ADDRESS   TIME NUMBER DIGEST of the last check
+#   trusted             ,ADDRESS,ADDRESS, as set in the server
 
 readonly balancers_dir=$run_dir/balancers trusted_file=$run_dir/trusted
-readonly trust_seconds=10 # after the last check, since another container may then get the address
+# Trust ends this long after the last check, since another container may then get the address.
+readonly trust_seconds=10
 
-# Used by lb-health; lb-door renews the result without starting a process.
+# Verifies a load balancer's digest, and waits until the server trusts its address. lb-health calls this, and
+# lb-door renews the result without starting a process.
 admit_balancer() { # ADDRESS NUMBER DIGEST
     local token
     token=$(digest_of "load-balancer/$(noted "$run_dir/exchange_token")")
@@ -50,8 +54,9 @@ set_trusted_proxies() { # ,ADDRESS,ADDRESS,
             -e "SET GLOBAL proxy_protocol_networks = '${1#,}'" && note "$trusted_file" "$1"
 }
 
-# The process list shows the client's address, so a trusted load balancer sends its number as the client's port.
-balancer_host_pattern() { # ADDRESS of a load balancer -> a LIKE pattern for its sessions
+# Prints a LIKE pattern for a load balancer's sessions. The process list shows the client's address, so a
+# trusted load balancer sends its number as the client's port.
+balancer_host_pattern() { # ADDRESS
     local number
     read -r _ number _ <<<"$(noted "$balancers_dir/$1")"
     if is_trusted "$1"; then printf '%%:%s' "$number"; else printf '%s:%%' "$1"; fi

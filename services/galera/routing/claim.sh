@@ -1,15 +1,16 @@
 # shellcheck shell=bash
-# How a member takes the writer role and gives it up. Named locks exist on one member only, so the next writer
-# starts only when the former writer has no session of the writer port left. The rules have the numbers of
-# "Choosing the writer" in docs/explanation/failover.md. writer.sh describes the files.
+# This file lets a member take the writer role and give it up. Named locks exist on one member only, so the
+# next writer starts only when the former writer has no session of the writer port left. The rules have the
+# numbers of "Choosing the writer" in docs/explanation/failover.md. writer.sh describes the files.
 
-# Seconds from the start of a handover until its remaining sessions are cut, and until it ends in any case.
+# These are the seconds from the start of a handover until its remaining sessions are cut, and until it ends
+# in any case.
 readonly cut_after=5 release_after=15
-: "${wakeup_timeout:=2}" # seconds
+: "${wakeup_timeout:=2}" # This is in seconds.
 
-# Background loop: keeps health answers cached and, while load balancers poll for the writer, contends for that role
-# in each new view. The FIFO news wakes it, and slow work runs in jobs, because clients wait until a new view is
-# handled. The read times out only to notice that the polling has stopped.
+# This background loop keeps health answers cached and, while load balancers poll for the writer, contends for
+# that role in each new view. The FIFO `news` wakes it, and slow work runs in jobs, because clients wait until
+# a new view is handled. The read times out only to notice that the polling has stopped.
 routing_loop() {
     local result view="" contender_pid="" poller_pid="" wakeup_fd
     exec {wakeup_fd}<>"$run_dir/news"
@@ -41,13 +42,16 @@ routing_loop() {
     done
 }
 
-is_job_running() { [[ -n $1 ]] && kill -0 "$1" 2>/dev/null; } # PID of a job of this shell
+# Returns 0 if that job of this shell still runs.
+is_job_running() { [[ -n $1 ]] && kill -0 "$1" 2>/dev/null; } # PID
 
 stop_job() { # PID
     [[ -z $1 ]] || { kill "$1" && wait "$1"; } 2>/dev/null
 }
 
-contend_for_writer() { # OLDER YOUNGER: the addresses of the view's other members
+# Applies the writer rules until the view changes. The arguments are the addresses of the view's other
+# members. The coprocess status_client sends their health checks.
+contend_for_writer() { # OLDER YOUNGER
     local older=$1 younger=${2-} interval handover_start="" closer_pid=""
     local -A silent_since=() refusals=() unanswered_since=()
     trap '' PIPE
@@ -58,7 +62,8 @@ contend_for_writer() { # OLDER YOUNGER: the addresses of the view's other member
     done
 }
 
-resign_as_writer() { # for a member that is not Synced and Primary, or that no load balancer polls
+# Gives the role up on a member that is not Synced and Primary, or that no load balancer polls.
+resign_as_writer() {
     local handover_start="" closer_pid=""
     until hand_over; do
         pause 0.1
@@ -66,22 +71,23 @@ resign_as_writer() { # for a member that is not Synced and Primary, or that no l
 }
 
 # Each rule returns 0 if it applies, and the first rule that applies decides.
-# Reads, as locals of contend:
+# The rules read these locals of contend_for_writer:
 #   older, younger            the other members' addresses, one a line
-# Reads, as files in $run_dir:
-#   serves (health_cache_file)      the cached health result: yes, spare, behind or no (poll.sh)
+# They read these files in run_dir:
+#   serves                    the cached health result: yes, spare, behind or no (poll.sh)
 #   stalled                   the best HTTP status that a stalled member may return, and the cause (stall.sh)
 #   locked                    is not empty while a client's lock stalls the writer (locks.sh)
 #   draining (drain_file)     handing-over or leaving, while the member prepares to stop (leaving.sh)
-# Reads and writes, as files in $run_dir:
+# They read and write these files in run_dir:
 #   writer (claim_file)       exists while this member is the writer
 #   reserved (reserved_file)  is not empty from before the claim until the handover has ended
 #   cut (cut_file)            exists while the load balancers are to cut the writer port's remaining sessions
-# Keeps between turns, as locals of contend:
+# Between turns, they keep these locals of contend_for_writer:
 #   silent_since, refusals    by address, the failed health checks of older members (older_member_serves)
 #   unanswered_since          by address, when a member stopped answering about its reservation (is_reserved_by)
-#   handover_start, closer    the start of a handover, and the PID of the job that closes its sessions (hand_over)
-# Sets pace, the seconds until the next turn, which is short while clients may be waiting for a writer.
+#   handover_start            when a handover began; closer_pid is the job that closes its sessions (hand_over)
+# They set interval, the seconds until the next turn, which is short while clients may be waiting for a
+# writer.
 apply_writer_rules() {
     interval=0.1
     if _rule_yield_if_unable; then return; fi
@@ -164,7 +170,7 @@ yield_role() {
     if ! hand_over; then
         return 0
     elif has_several_older_members; then
-        interval=1 # another member is next in line, so poll less often
+        interval=1 # Another member is next in line, so this one polls less often.
     else
         interval=0.4
     fi
@@ -172,15 +178,15 @@ yield_role() {
 
 has_several_older_members() { [[ $older == *$'\n'* ]]; }
 
-# One step of a handover; 0 when this member has no reservation any more. No step waits for clients,
-# so a member that recovers meanwhile becomes the writer again at once.
+# Performs one step of a handover, and returns 0 when this member has no reservation any more. No step waits
+# for clients, so a member that recovers meanwhile becomes the writer again at once.
 hand_over() {
     [[ ! -e $claim_file ]] || { rm -f "$claim_file" && say "This member hands the writer role over"; }
     [[ -s $reserved_file ]] || return 0
     : "${handover_start:=$SECONDS}"
     if ! has_writer_sessions || ((SECONDS - handover_start >= release_after)); then
         [[ -n $closer_pid && ! -e $cut_file ]] || kill_cut_sessions
-        : >"$reserved_file" # clients are waiting, and a busy server is slow to start rm
+        : >"$reserved_file" # Clients are waiting, and a busy server is slow to start rm.
         rm -f "$cut_file"
         handover_start="" closer_pid=""
         return 0
@@ -213,8 +219,9 @@ is_reserved_by() { # ADDRESSES
     return "$reserved"
 }
 
-# A younger member takes the role from a writer that was silent or cut off. It gives the role back only to a member
-# that serves readers, which a locked one does not. So both would stay writers, and this one would return old rows.
+# A younger member takes the role from a writer that was silent or cut off. It gives the role back only to a
+# member that serves readers, which a locked one does not. So both would stay writers, and this one would
+# return old rows.
 younger_member_took_over() {
     local result address
     for address in $younger; do
@@ -233,8 +240,9 @@ younger_member_serves() {
     return 1
 }
 
-# A member that does not answer counts as serving for a while, since it may only be slow. The holder of the claim
-# gives it back only when an older member answers 200; otherwise one lost answer would make both refuse writes.
+# A member that does not answer counts as serving for a while, since it may only be slow. The holder of the
+# claim gives it back only when an older member answers 200; otherwise one lost answer would make both refuse
+# writes.
 older_member_serves() {
     local result address count
     for address in $older; do
@@ -244,12 +252,12 @@ older_member_serves() {
             unset "silent_since[$address]" "refusals[$address]"
             return 0
             ;;
-        "") # connected, but no answer
+        "") # It accepted the connection, but did not answer.
             if [[ -e $claim_file ]]; then continue; fi
             : "${silent_since[$address]:=$SECONDS}"
             if ((SECONDS - silent_since[$address] < silence_seconds)); then return 0; fi
             ;;
-        000) # no connection; counts the second time, since one packet may have been lost
+        000) # A failed connection counts only the second time, since one packet may have been lost.
             if [[ -e $claim_file ]]; then continue; fi
             count=${refusals[$address]:-0}
             refusals[$address]=$((count + 1))
@@ -261,7 +269,8 @@ older_member_serves() {
     return 1
 }
 
-# Uses the coprocess, since several process starts a second slow the server down. Falls back if the image lacks perl.
+# Returns the HTTP status of another member. It uses the coprocess, since starting several processes a second
+# slows the server down. It falls back to status_of if the image lacks perl.
 read_status_of() { # ADDRESS PATH
     local client_in=${status_client[1]-} client_out=${status_client[0]-}
     { [[ -n $client_in && -n $client_out ]] && echo "$1 $2" >&"$client_in" && IFS= read -r result <&"$client_out"; } 2>/dev/null ||

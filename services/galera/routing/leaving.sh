@@ -1,13 +1,13 @@
 # shellcheck shell=bash
-# Closes client sessions without failing a write: all sessions when this member is about to stop, or the sessions of a
-# load balancer that is about to stop.
+# Closes client sessions without failing a write: all sessions when this member is about to stop, or the
+# sessions of a load balancer that is about to stop.
 #
-# Load balancers learn everything from their health checks, and "asked" in a name refers to such a check. The answer
-# follows drain_file: with "handing-over" the member takes no new readers, and with "leaving" no new writers either.
-# Only the writer has claim_file.
+# Load balancers learn everything from their health checks. The answer follows drain_file: with "handing-over"
+# the member takes no new readers, and with "leaving" no new writers either. Only the writer has claim_file.
 
-# First the reader port sends no new connections, and then the writer port, which starts the handover (claim.sh). Then
-# the sessions are closed between transactions. Each step has a timeout, so that the member always stops.
+# First the reader port sends no new connections, and then the writer port, which starts the handover
+# (claim.sh). Then the sessions are closed between transactions. Each step has a timeout, so that the member
+# always stops.
 drain() {
     hand_over_events
     is_polled_for_writer || return 0
@@ -23,6 +23,7 @@ pause_writer_port() {
     wait_until 3 writer_port_is_paused || say "A load balancer has not repeated its health check"
 }
 
+# Returns 0 as soon as the command CONDITION succeeds, or 1 after SECONDS.
 wait_until() { # SECONDS CONDITION...
     local until=$((SECONDS + $1))
     until "${@:2}"; do
@@ -41,7 +42,8 @@ has_no_long_transaction() {
 # Load balancers cannot see where a transaction ends, so the former writer closes their sessions. A replica's
 # session never pauses, and the replica resumes by itself.
 close_writer_sessions() {
-    [[ $(noted "$drain_file") == leaving ]] || close_sessions "$(balancer_host_patterns)" & # drain closes all sessions
+    # While the member is leaving, drain closes all sessions.
+    [[ $(noted "$drain_file") == leaving ]] || close_sessions "$(balancer_host_patterns)" &
     kill_balancer_sessions "command LIKE 'Binlog Dump%'"
 }
 
@@ -56,14 +58,16 @@ kill_cut_sessions() {
         LPAD(CONV(SUBSTRING_INDEX(host, ':', -1), 10, 16), 4, '0')), '$connected')"
 }
 
-kill_balancer_sessions() { # CONDITION on the process list; only sessions of load balancers
+# Kills the load balancers' sessions that match an SQL condition on the process list.
+kill_balancer_sessions() { # CONDITION
     local kills
     kills=$(as_supervisor "SELECT CONCAT('KILL CONNECTION ', id, ';') FROM information_schema.processlist
         WHERE $(host_condition "$(balancer_host_patterns)") AND $1" 4)
     [[ -z $kills ]] || as_supervisor "${kills%;}" 4
 }
 
-balancer_host_patterns() { # prints a LIKE pattern for the sessions of each load balancer, also of a silent one
+# Prints a LIKE pattern for the sessions of each load balancer, including one that no longer polls.
+balancer_host_patterns() {
     local file hosts=()
     for file in "$checks_dir"/*-writer; do
         file=${file##*/}
@@ -72,22 +76,26 @@ balancer_host_patterns() { # prints a LIKE pattern for the sessions of each load
     printf '%s' "${hosts[*]}"
 }
 
-host_condition() { # PATTERNS -> an SQL condition; with only_existing, it leaves out sessions that start later
+# Prints an SQL condition for sessions from these hosts. If drain_stopping_balancers has set only_existing,
+# the condition leaves out sessions that start later.
+host_condition() { # PATTERNS
     printf "(host LIKE '%s')%s" "${1// /\' OR host LIKE \'}" "${only_existing:+ AND id < CONNECTION_ID()}"
 }
 
-all_checked_since() { # TIME; strictly after it, since times are recorded in whole seconds
+# Returns 0 if every load balancer has checked strictly after TIME, since times are recorded in whole seconds.
+all_checked_since() { # TIME
     local stamp
     while read -r stamp _; do
         ((stamp > $1)) || return 1
     done < <(recent_checks)
 }
 
-# Did every recent health check get 404, which means draining? The backup agent uses this before a backup.
+# Returns 0 if every recent health check got 404, which means draining. The backup agent uses this before a
+# backup.
 all_notified() { ! recent_checks | grep -qv ' 404$'; }
 
-# Closes the sessions of load balancers that announced a stop, so that their clients reconnect through another.
-# Later sessions stay, because a load balancer serves clients again while it waits for a transaction.
+# Closes the sessions of load balancers that announced a stop, so that their clients reconnect through
+# another. Later sessions stay, because a load balancer serves clients again while it waits for a transaction.
 drain_stopping_balancers() {
     local file
     for file in "$stopping_balancers_dir"/*; do
@@ -97,9 +105,10 @@ drain_stopping_balancers() {
     done
 }
 
-# Closes TCP sessions, never within a transaction (close_idle_sessions in flavor.sh). Only our own programs use the socket and
-# the loopback address.
-# HOSTS are LIKE patterns, by default all clients. COMMAND runs once the login is ready, which can take seconds.
+# Closes TCP sessions, never within a transaction (close_idle_sessions in flavor.sh). Only our own programs
+# use the socket and the loopback address.
+# HOSTS are LIKE patterns, by default all clients. COMMAND runs once the login is ready, which can take
+# seconds.
 close_sessions() { # [HOSTS [COMMAND]]
     local left login
     login=$(mktemp "$run_dir/login.XXXXXXXX") || return 1
@@ -110,14 +119,16 @@ close_sessions() { # [HOSTS [COMMAND]]
     [[ $left == 0 ]] || say "Sessions that were never idle between transactions and remain open: ${left:-unknown}"
 }
 
-# Prefers the account mysql, since root's password may have changed since this container got its secret. Uses root in
-# clusters that were created before mysql had the privilege.
+# Writes an option file for an account that can kill sessions. It prefers the account mysql, since root's
+# password may have changed since this container got its secret. It uses root in clusters that were created
+# before mysql had the privilege.
 write_kill_login() { # FILE
     local client
     client=$(program mariadb mysql) || return 1
     client_config "$1" mysql "$secrets_dir/galera_monitor_password"
+    # root is denied on the extra port, so this tries the socket's spare connection.
     [[ ! -s $crowded_file ]] || as_mysql timeout 4 "$client" --defaults-file="$1" -e 'DO 0' 2>/dev/null ||
-        sed -i '/^!include /d' "$1" # root is denied on the extra port, so try the socket's spare connection
+        sed -i '/^!include /d' "$1"
     as_mysql timeout 4 "$client" --defaults-file="$1" --connect-timeout=2 -NBe 'SHOW GRANTS' 2>/dev/null |
         grep -q 'CONNECTION[ _]ADMIN' || client_config "$1" root "$secrets_dir/galera_root_password"
 }

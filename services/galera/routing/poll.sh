@@ -1,9 +1,9 @@
 # shellcheck shell=bash
 # Polls the server to decide whether it can serve clients, and caches the result for the health checks.
 
-readonly cache_fresh_us=3000000      # how long a cached health result is valid
+readonly cache_fresh_us=3000000      # A cached health result is valid for this long.
 # shellcheck disable=SC2034 # lb-health reads it.
-readonly cache_max_age_us=15000000 # how long a good one is, while the next poll is slow
+readonly cache_max_age_us=15000000 # A good result stays valid for this long while the next poll is slow.
 readonly max_late_polls=20 max_queued=100 max_queued_polls=10
 
 readonly poll_sql="
@@ -14,7 +14,8 @@ readonly poll_sql="
     SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_desync', 'wsrep_reject_queries', 'read_only', 'event_scheduler',
         'max_connections')"
 
-serves_clients() { # prints the reason; 0 yes, 1 no, 2 if the server does not answer at all, 3 as a last resort
+# Polls the server once and prints the reason for the result. It returns what evaluate_poll does.
+serves_clients() {
     local client name value
     local -A server_vars=()
     client=$(program mariadb mysql) || return 1
@@ -24,9 +25,11 @@ serves_clients() { # prints the reason; 0 yes, 1 no, 2 if the server does not an
     evaluate_poll
 }
 
-# In a read-only cluster, read_only.sh sets read_only and keeps read_only_file, and the members go on serving reads.
-# Without that file, somebody has set read_only on this member alone.
-evaluate_poll() { # evaluates the array `is`
+# Evaluates the caller's array server_vars, and prints the reason for the result. It returns 0 if the member
+# can serve, 1 if it cannot, 2 if the server does not answer at all, and 3 if it can serve as a last resort.
+# In a read-only cluster, read_only.sh sets read_only and keeps read_only_file, and the members go on serving
+# reads. Without that file, somebody has set read_only on this member alone.
+evaluate_poll() {
     if ((!${#server_vars[@]})); then
         printf 'no answer over SQL' && return 2
     elif poll_failed; then
@@ -52,16 +55,18 @@ evaluate_poll() { # evaluates the array `is`
     return 1
 }
 
-# Did the client print something other than the server's state?
+# Returns 0 if the client printed something other than the server's state.
 poll_failed() { ((${#server_vars[@]})) && [[ -z ${server_vars[wsrep_cluster_status]-} ]]; }
 
 server_is_full() { [[ "${!server_vars[*]}" == 'ERROR 1040'* ]]; }
 
-server_listens() { grep -qs ':0CEA 0*:0000 0A ' "${proc_dir:-/proc}/net/tcp"; } # port 3306, state LISTEN
+# 0CEA is port 3306, and 0A is the state LISTEN.
+server_listens() { grep -qs ':0CEA 0*:0000 0A ' "${proc_dir:-/proc}/net/tcp"; }
 
-# An error of our own client says nothing about other clients, whichever error it is. So a server that listens
-# keeps serving, unless the last state that it reported forbids that.
-evaluate_failed_poll() { # prints the reason; 0 if the member may serve
+# Prints the reason for the result, and returns 0 if the member may serve. An error of our own client says
+# nothing about other clients, whichever error it is. So a server that listens keeps serving, unless the last
+# state that it reported forbids that.
+evaluate_failed_poll() {
     local health="" reason=""
     if server_is_full; then
         printf 'full of clients'
@@ -75,27 +80,31 @@ evaluate_failed_poll() { # prints the reason; 0 if the member may serve
     [[ $health != no || $reason == 'no answer over SQL'* ]]
 }
 
-# Runs apart from routing_loop, since a poll may be slow. Its locals hold the state between polls:
-#   looker, looks        the PID of the SQL client, and the number of polls since it last logged in
-#   asks, hears          the file descriptors that write to that client and read from it
-#   synced_answer            the last answer that was judged Synced; the same answer needs no new judgement
-#   position, suspected  the last seqno, and whether transactions seemed to wait then (record_progress in stall.sh)
-#   examiner             the PID of the job that examines a suspected stall
-#   late, ticks          the consecutive polls without an answer, and the server's CPU time at the last such poll
-#   queued               the consecutive answers that showed a donor with more than max_queued write sets queued
-#   refused, served      the consecutive polls whose login was refused, and the result that the first of them got
+# Polls the server. This runs apart from routing_loop, since a poll may be slow. Its locals hold the state
+# between polls:
+#   poll_pid              the PID of the SQL client
+#   poll_in, poll_out     the file descriptors that write to that client and read from it
+#   session_polls         the number of polls since that client last logged in
+#   synced_answer         the last answer that meant Synced; the same answer needs no new evaluation
+#   position, suspected   the last seqno, and whether transactions seemed to wait then (stall.sh)
+#   examiner_pid          the PID of the job that examines a suspected stall
+#   late_polls, ticks     the consecutive polls without an answer, and the server's CPU time at the last one
+#   queued_polls          the consecutive answers that showed a donor with more than max_queued write sets queued
+#   refused_polls         the consecutive polls whose login was refused
+#   health_when_refused   the result that the first of those polls got
 health_poll_loop() {
     local poll_pid="" session_polls=0 poll_in="" poll_out="" synced_answer="" position=- suspected="" examiner_pid="" late_polls=0 queued_polls=0 ticks="" refused_polls=0 health_when_refused=no
-    trap '' PIPE # a closed session is reopened
+    trap '' PIPE # A closed session is reopened.
     while :; do
         update_health_cache
         pause 0.8
     done
 }
 
-# One client serves all polls, since starting one each time would cost more than everything else here. It reconnects
-# after ten polls, to check that new clients can log in. A closed session proves nothing, so it is replaced at once.
-poll_server() { # sets is
+# Fills server_vars. One client serves all polls, since starting one each time would cost more than everything
+# else here. It reconnects after ten polls, to check that new clients can log in. A closed session proves
+# nothing, so it is replaced at once.
+poll_server() {
     local user
     if [[ -n ${poll_pid-} ]]; then
         query_poll_session
@@ -109,8 +118,9 @@ poll_server() { # sets is
     done
 }
 
-# Polls in a new session. A login that works becomes monitor.cnf, for all scripts that read the server's state.
-poll_as() { # USER; sets is
+# Fills server_vars in a new session. A login that works becomes monitor.cnf, for all scripts that read the
+# server's state.
+poll_as() { # USER
     local login=$run_dir/poll.cnf secret=root
     if [[ $1 == galera_swarm_monitor ]]; then secret=monitor; fi
     client_config "$login" "$1" "$secrets_dir/galera_${secret}_password" "$(monitor_options)"
@@ -130,14 +140,16 @@ open_poll_session() { # LOGIN
     rm -f "$fifo"
 }
 
-close_poll_session() { # the client of a hung server does not exit by itself
+# Kills the client, which does not exit by itself while the server hangs.
+close_poll_session() {
     [[ -n ${poll_pid-} ]] || return 0
     kill -KILL "$poll_pid" 2>/dev/null
     exec {poll_in}>&- {poll_out}<&-
     poll_pid=""
 }
 
-query_poll_session() { # 1 if the session was closed, 2 on a timeout
+# Fills server_vars. It returns 1 if the session was closed, and 2 on a timeout.
+query_poll_session() {
     local name value status=0 first=""
     server_vars=()
     ((++session_polls <= 10)) || first=$'connect\n' session_polls=1
@@ -149,12 +161,15 @@ query_poll_session() { # 1 if the session was closed, 2 on a timeout
     done
     close_poll_session
     if ((status <= 128)); then return 1; fi
-    server_vars=() # half an answer would be misread
+    server_vars=() # Half an answer would be misread.
     return 2
 }
 
-# Polls the server and caches the result for health checks: yes, spare (203), behind (404) or no.
-# The new result is in now, with its reason in judged; the previous result is in word and reason.
+# Polls the server and caches the result for health checks: yes, spare (203), behind (404) or no. The
+# functions that it calls share these locals:
+#   server_vars              the server's status and variables by name, or the client's error as a key
+#   health, reason           the previous result, and its reason
+#   new_health, new_reason   the new result, and its reason
 # On no, the load balancers close all sessions, so the doubtful cases get milder results:
 # - A late poll may only mean overload, so the previous result can stay for a while (evaluate_late_poll).
 # - A member that was desynced by hand may lag. It is spare only if no other member serves, so that desyncing all
@@ -167,16 +182,18 @@ update_health_cache() {
     local -A server_vars=()
     poll_server
     if ((${#server_vars[@]})); then late_polls=0; else late_polls=$((${late_polls-0} + 1)); fi
-    # A donor asks for no flow control, so nothing limits its queue. Nor does a member that was locked (locks.sh).
+    # A donor asks for no flow control, so nothing limits its queue. Nor does a member that was locked
+    # (locks.sh).
     if [[ ${server_vars[wsrep_local_state]-} == 2 || -e $run_dir/relaxed ]] && ((${server_vars[wsrep_local_recv_queue]:-0} > max_queued)); then
-        # A writer that stands still may be locked by a dump, so stall.sh decides about it.
+        # A writer whose position does not advance may be locked by a dump, so stall.sh decides about it.
         [[ -e $claim_file && ${server_vars[wsrep_last_committed]-} == "${position-}" ]] || queued_polls=$((${queued_polls-0} + 1))
     elif ((!late_polls)); then
         queued_polls=0
     fi
     update_extra_port_login
     record_progress
-    if [[ "${!server_vars[*]} ${server_vars[*]}" == "${synced_answer-}" ]]; then # the usual case, without a subshell
+    if [[ "${!server_vars[*]} ${server_vars[*]}" == "${synced_answer-}" ]]; then
+        # This is the usual case, and needs no subshell.
         new_health=yes new_reason=Synced
     else
         new_reason=$(evaluate_poll) || verdict=$?
@@ -190,21 +207,22 @@ update_health_cache() {
         [[ $new_reason != Synced ]] || synced_answer="${!server_vars[*]} ${server_vars[*]}"
     fi
     if [[ $new_reason == 'login refused' ]]; then refused_polls=$((${refused_polls-0} + 1)); else refused_polls=0; fi
-    # This member's state is unknown, so it yields to a member that is known to serve. It waits first, because the
-    # other members may be refused too, and notice that only when their clients reconnect after ten polls.
+    # This member's state is unknown, so it yields to a member that is known to serve. It waits first, because
+    # the other members may be refused too, and notice that only when their clients reconnect after ten polls.
     ((refused_polls != 1)) || health_when_refused=$new_health
     if ((refused_polls)) && [[ $health_when_refused != no ]]; then
         if ((refused_polls <= max_late_polls)) || is_last_resort; then new_health=spare; else new_health=no; fi
     fi
     printf '%s\n' "${server_vars[event_scheduler]-}" >"$run_dir/scheduler_seen"
-    # While the server is Joined, its phase refuses clients. A cached "no" would still refuse them once it is Synced.
+    # While the server is Joined, its phase refuses clients. A cached "no" would still refuse them once it is
+    # Synced.
     [[ $new_reason != 'local state 3' ]] || return 0
     printf '%s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$new_health" "$new_reason" >"$health_cache_file"
 }
 
-# On 503 a load balancer closes all sessions. So one late poll is tolerated, and more while the server uses the CPU: it
-# is overloaded then, not frozen.
-evaluate_late_poll() { # sets now
+# Sets new_health after a poll without an answer. On 503 a load balancer closes all sessions. So one late poll
+# is tolerated, and more while the server uses the CPU: it is overloaded then, not frozen.
+evaluate_late_poll() {
     local result before=${ticks:-0}
     local -a stat=()
     read_note "$run_dir/server_pid" -
@@ -227,11 +245,12 @@ is_last_resort() {
     done < <(other_members)
 }
 
-# A full server has one more connection for administrators, which any client occupies while it logs in. So from 90 % of
-# max_connections until they are below 80 %, our clients and an SST use the extra port (client_config).
-# They include crowded_file, which has the login for that port while the server is crowded, and is otherwise empty.
-# The entrypoint creates the file only if the flavor has an extra port.
-update_extra_port_login() { # removes its values from the array `is`
+# A full server has one more connection for administrators, which any client occupies while it logs in. So
+# from 90 % of max_connections until they are below 80 %, our clients and an SST use the extra port
+# (client_config). They include crowded_file, which has the login for that port while the server is crowded,
+# and is otherwise empty. The entrypoint creates the file only if the flavor has an extra port. This function
+# removes the values that it uses from server_vars.
+update_extra_port_login() {
     local used=${server_vars[Threads_connected]-} limit=${server_vars[max_connections]-} temp_file=$crowded_file.new
     unset 'server_vars[Threads_connected]' 'server_vars[max_connections]'
     if server_is_full; then used=1 limit=1; fi
@@ -243,7 +262,8 @@ update_extra_port_login() { # removes its values from the array `is`
     fi
 }
 
-write_extra_port_login() { # FILE; as root, unless remote root was removed
+# Writes a login as root, or as galera_swarm_agent if remote root was removed.
+write_extra_port_login() { # FILE
     local user
     for user in root galera_swarm_agent; do
         client_config "$1" "$user" "$secrets_dir/galera_root_password" && sed -i '/^!include /d' "$1" &&
@@ -252,20 +272,22 @@ write_extra_port_login() { # FILE; as root, unless remote root was removed
     done
 }
 
-read_health_cache() { # MICROSECONDS; sets word and reason from the cache; 1 if it is older
+# Sets the caller's health and reason from the cache. It returns 1 if the cache is older than MICROSECONDS.
+read_health_cache() { # MICROSECONDS
     local stamp=""
     { read -r stamp health reason <"$health_cache_file"; } 2>/dev/null
     [[ $stamp =~ ^[0-9]+$ && -n $health ]] && ((${EPOCHREALTIME/[.,]/} - stamp < $1))
 }
 
-# Sets word and reason from the cache, however old it is, since overload delays the polls too.
+# Sets the caller's health and reason from the cache, however old it is, since overload delays the polls too.
 read_last_health() {
     if ! { read -r _ health reason <"$health_cache_file"; } 2>/dev/null; then
         health=no reason='no answer over SQL yet'
     fi
 }
 
-was_just_synced() { # from the cache, which saves the caller from starting a client
+# Returns 0 if the last poll found the server Synced, which saves the caller from starting a client.
+was_just_synced() {
     local health reason
     read_health_cache "$cache_fresh_us" && [[ "$health $reason" == 'yes Synced' ]]
 }

@@ -1,20 +1,23 @@
 # shellcheck shell=bash
-# Everything specific to MariaDB: server options, the creation of data and accounts, position recovery, the loading of
-# other servers' dumps, and closing sessions between transactions. Another Galera flavor replaces this file.
+# This file has everything that is specific to MariaDB: server options, the creation of data and accounts,
+# position recovery, the loading of other servers' dumps, and closing sessions between transactions. Another
+# Galera flavor replaces this file.
 
 readonly recovery_options=(--wsrep-recover --wsrep-on=ON --wsrep-cluster-address=gcomm:// --disable-log-error
     --skip-networking --innodb-buffer-pool-dump-at-shutdown=OFF --innodb-buffer-pool-load-at-startup=OFF)
 readonly setup_options=(--wsrep-on=OFF --wsrep-provider=none --skip-networking --skip-log-bin --expire-logs-days=0
     --event-scheduler=OFF --innodb-buffer-pool-dump-at-shutdown=OFF)
-# For creating the system tables, when some options in the user's file cannot work yet.
+# These options apply while the system tables are created, when some options in the user's file cannot work
+# yet.
 readonly install_options=(--default-time-zone=SYSTEM --enforce-storage-engine= --skip-log-bin --expire-logs-days=0)
-# Has its own connections: for the agents, and for our scripts when clients have used up theirs (update_extra_port_login).
+# The extra port has its own connections: for the agents, and for our scripts when clients have used up theirs
+# (update_extra_port_login).
 readonly extra_port=3316
 
-# Other members run a DDL statement with the global settings and all privileges, not those of the client's session.
-# The options from log_bin_trust_function_creators on give common statements the same outcome there
-# (docs/reference/member.md).
-default_options() { # defaults that the user's files may override
+# Prints defaults that the user's files may override. Other members run a DDL statement with the global
+# settings and all privileges, not those of the client's session. The options from
+# log_bin_trust_function_creators on give common statements the same outcome there (docs/reference/member.md).
+default_options() {
     cat <<-OPTIONS
 		[client-server]
 		socket=$socket
@@ -34,12 +37,13 @@ default_options() { # defaults that the user's files may override
 		innodb_strict_mode=OFF
 		automatic_sp_privileges=OFF
 	OPTIONS
-    # Frees the sessions and locks of a dead client after 20 s; the kernel's default is over two hours.
+    # Keepalives free the sessions and locks of a dead client after 20 s; the kernel's default is over two
+    # hours.
     printf '%s\n' tcp_keepalive_time=10 tcp_keepalive_interval=2 tcp_keepalive_probes=5
-    # Otherwise a session that first writes with wsrep_on=OFF, as that of events.sh does, puts checksums into its later write
-    # sets. The other members cannot apply those, and vote this one out.
+    # Otherwise a session that first writes with wsrep_on=OFF, as that of events.sh does, puts checksums into
+    # its later write sets. The other members cannot apply those, and vote this one out.
     [[ $(server_series) == - ]] || (($(server_series) < 1104)) || printf '%s\n' binlog_legacy_event_pos=ON
-    # Only the statement digests: every other instrument costs time and memory.
+    # Only statement digests are enabled, since every other instrument costs time and memory.
     [[ -z ${GALERA_QUERY_STATISTICS-} ]] || printf 'performance_schema%s\n' =ON '_instrument=%=OFF' '_instrument=statement/%=ON' \
         _digests_size=2000 _{accounts,hosts,users,session_connect_attrs}_size=0 \
         _events_{waits,stages,statements,transactions}_history{,_long}_size=0 \
@@ -47,7 +51,8 @@ default_options() { # defaults that the user's files may override
         _max_{file_handles,table_handles,table_lock_stat,index_stat,metadata_locks}=0
 }
 
-# Options that override the user's, in addition to those of all flavors. The listed directories are not databases.
+# These functions print options that override the user's, in addition to those of all flavors. The listed
+# directories are not databases.
 server_options() { printf '%s\n' ignore_db_dirs=.galera-swarm ignore_db_dirs=lost+found "extra_port=$extra_port"; }
 cluster_options() { printf '%s\n' wsrep_on=ON; }
 transfer_options() { printf '%s\n' wsrep_sst_method=galera_swarm wsrep_sst_auth=mysql:; }
@@ -57,19 +62,21 @@ transfer_script_options() {
         '[sst]' sst-syslog=-1 sockopt=,pf=ip4,retry=120,interval=0.25
 }
 
-# For the client that polls the server. From 11.4 on, it would negotiate TLS even on the socket, which would be most
-# of a poll's cost. The socket satisfies require_secure_transport without TLS.
+# Prints options for the client that polls the server. From 11.4 on, that client would negotiate TLS even on
+# the socket, which would be most of a poll's cost. The socket satisfies require_secure_transport without TLS.
 monitor_options() { printf '%s\n' skip-ssl; }
 
-readonly transfer_dir=.sst # where an SST is received, inside the data directory
+readonly transfer_dir=.sst # An SST is received here, inside the data directory.
 
-# Removes the PID file of a killed SST before a start. The image's script would wait for a process with that PID and
-# then give up, and in a new container another process often has it (wsrep_sst_common, check_pid).
+# Removes the PID file of a killed SST before a start. The image's script would wait for a process with that
+# PID and then give up, and in a new container another process often has it (wsrep_sst_common, check_pid).
 clear_transfer() { rm -f "$data_dir/wsrep_sst.pid"; }
 
-foreign_flavor() { [[ ! -e $data_dir/mysql.ibd ]] || printf 'MySQL 8'; } # names the data's flavor, if not ours
+# Prints the flavor of the data, unless it is ours.
+foreign_flavor() { [[ ! -e $data_dir/mysql.ibd ]] || printf 'MySQL 8'; }
 
-install_data() { # DIR, empty -> the server's system tables and our accounts; sets failure
+# Creates the server's system tables and our accounts in an empty directory. If that fails, it sets failure.
+install_data() { # DIR
     local install
     install=$(program mariadb-install-db mysql_install_db) || return 1
     "$install" --defaults-file="$run_dir/my.cnf" --datadir="$1" --user=mysql --skip-test-db --wsrep-on=OFF \
@@ -81,8 +88,9 @@ install_data() { # DIR, empty -> the server's system tables and our accounts; se
     run_setup_sql "$1" time_zone_statements account_statements
 }
 
-# Runs statements with --bootstrap, which stops at the first error and ignores privileges.
-run_setup_sql() { # DIR FUNCTION...: functions that print the statements; sets failure
+# Runs the statements that the functions print. It uses --bootstrap, which stops at the first error and
+# ignores privileges. After an error, it sets failure.
+run_setup_sql() { # DIR FUNCTION...
     local dir=$1 part sql_file=$run_dir/founding.sql
     shift
     failure="the accounts could not be created"
@@ -98,20 +106,23 @@ run_setup_sql() { # DIR FUNCTION...: functions that print the statements; sets f
     return 1
 }
 
-time_zone_statements() { # prints nothing if the image lacks the tool
+# Prints the statements that load the time zones, or nothing if the image lacks the tool.
+time_zone_statements() {
     local tool
     tool=$(program mariadb-tzinfo-to-sql mysql_tzinfo_to_sql) || return 0
     printf 'USE mysql;\n'
-    "$tool" --skip-write-binlog /usr/share/zoneinfo 2>/dev/null || : # it warns about files that are not zones
+    # The tool warns about files that are not zones.
+    "$tool" --skip-write-binlog /usr/share/zoneinfo 2>/dev/null || :
 }
 
-# Recreates our accounts, during the initial bootstrap and after the init scripts. The account mysql runs a donor's
-# mariadb-backup and closes sessions. It has no password: only the server's system user can log in, on the socket.
-# Only temporary servers run this. They get hashes, since a policy plugin may refuse a random or an unchanged password.
-# root and galera_swarm_agent keep their grants of roles, such as a role that root has created in an init script.
+# Prints the statements that recreate our accounts, during the initial bootstrap and after the init scripts.
+# The account mysql runs a donor's mariadb-backup and closes sessions. It has no password: only the server's
+# system user can log in, on the socket. Only temporary servers run this. They get hashes, since a policy
+# plugin may refuse a random or an unchanged password. root and galera_swarm_agent keep their grants of roles,
+# such as a role that root has created in an init script.
 account_statements() {
     local root monitor table ours="User IN ('', 'root', 'mysql') OR User LIKE 'galera\\_swarm%'"
-    ours="($ours) AND User <> 'galera_swarm_writer'" # read_only.sh replaces this role of earlier releases
+    ours="($ours) AND User <> 'galera_swarm_writer'" # read_only.sh replaces this role of earlier releases.
     root=$(sql_text "$secrets_dir/galera_root_password")
     monitor=$(sql_text "$secrets_dir/galera_monitor_password")
     for table in global_priv db tables_priv columns_priv procs_priv proxies_priv; do
@@ -138,14 +149,16 @@ account_statements() {
 	SQL
 }
 
-# ---- dumps of other servers --------------------------------------------------------------------------------------
+# ---- dumps of other servers --------------------------------------------------------------------------------
 
-# Makes a dump loadable. In a MySQL dump, renames collations to the names of MariaDB 11.4.5 and removes the source's
-# GTIDs. Lines that begin with INSERT hold rows and stay unchanged. No line is deleted, since errors cite line
-# numbers. In a dump of an older MariaDB, mysql.user is a table, where it is now a view.
-# MySQL's own database `mysql` cannot be loaded, so the dump fails there with foreign_accounts_error (bootstrap/scripts.sh).
-adapt_dump() { # FILE (its text on stdin)
-    # shellcheck disable=SC2016 # MySQL's quotes
+# Makes the dump on stdin loadable. In a MySQL dump, it renames collations to the names of MariaDB 11.4.5 and
+# removes the source's GTIDs. Lines that begin with INSERT hold rows and stay unchanged. No line is deleted,
+# since errors cite line numbers. In a dump of an older MariaDB, mysql.user is a table, where it is now a
+# view.
+# MySQL's own database `mysql` cannot be loaded, so the dump fails there with foreign_accounts_error
+# (bootstrap/scripts.sh).
+adapt_dump() { # FILE
+    # shellcheck disable=SC2016 # The backticks are MySQL's quotes.
     if grep -aq '^-- MySQL dump ' < <(decompress "$1" 2>/dev/null | head -n 9); then
         LC_ALL=C sed -E '/^INSERT /b
             /utf8mb4_[a-z_]*0900_/{ s/utf8mb4_0900_bin/utf8mb4_nopad_bin/g; s/utf8mb4_0900_/utf8mb4_uca1400_nopad_/g
@@ -161,8 +174,9 @@ readonly languages_of_mysql=(cs czech da danish de_pb german2 eo esperanto es sp
     hr croatian hu hungarian is icelandic la roman lt lithuanian lv latvian pl polish ro romanian sk slovak sl slovenian
     sv swedish tr turkish vi vietnamese)
 
-# A dump of all databases brings its server's accounts, perhaps in an older table format. Recreates ours; others stay.
-recreate_accounts() { # DIR FUNCTION...: functions that print further statements; sets failure
+# A dump of all databases brings its server's accounts, perhaps in an older table format. This recreates ours,
+# keeps the others, and runs the statements that the functions print. If that fails, it sets failure.
+recreate_accounts() { # DIR FUNCTION...
     local zones=:
     if [[ -n $(find "$1/mysql" -name '*.frm' -newer "$run_dir/scripts.begun" -print -quit) ]]; then
         say "Initial bootstrap: the init scripts replaced system tables; repairing them"
@@ -172,7 +186,8 @@ recreate_accounts() { # DIR FUNCTION...: functions that print further statements
     run_setup_sql "$1" "$zones" account_statements "${@:2}" && : >"$run_dir/scripts.begun"
 }
 
-repair_system_tables() { # DIR; sets failure
+# Upgrades the system tables that an init script has replaced. If that fails, it sets failure.
+repair_system_tables() { # DIR
     local upgrade status
     upgrade=$(program mariadb-upgrade mysql_upgrade) || return 1
     # The dump's server may not have known the time zone that the user's file names.
@@ -191,19 +206,20 @@ repair_system_tables() { # DIR; sets failure
     return 1
 }
 
-# Closes each session between transactions, when its client is least likely to be sending a statement, which would be
-# lost:
+# Closes each session between transactions, when its client is least likely to be sending a statement, which
+# would be lost:
 # - a session that has been idle for a second;
 # - a busy session right after a statement that was seen running, since a pause then begins (after a ping, the next
 #   statement would follow at once);
 # - a session with longer pauses, in the first half of a pause of its usual length.
 # Later, any moment between transactions will do. This runs in the server, so that no delay separates the last
-# check from the KILL. Reads of innodb_trx must be more than 0.1 s apart, or InnoDB repeats its cached result and a
-# transaction could be missed. So each turn watches the sessions for at least 120 ms, and then until a busy session has
-# just ended a statement (ended_now), or until 400 ms have passed.
-close_idle_sessions() { # LOGIN HOSTS -> sessions that are left
+# check from the KILL. Reads of innodb_trx must be more than 0.1 s apart, or InnoDB repeats its cached result
+# and a transaction could be missed. So each turn watches the sessions for at least 120 ms, and then until a
+# busy session has just ended a statement (ended_now), or until 400 ms have passed. The function prints the
+# number of sessions that are left.
+close_idle_sessions() { # LOGIN HOSTS
     local client hosts careful_seconds=12
-    [[ ! -s $reserved_file ]] || careful_seconds=3 # a former writer's sessions are cut after 5 s
+    [[ ! -s $reserved_file ]] || careful_seconds=3 # A former writer's sessions are cut after 5 s.
     hosts=$(host_condition "$2")
     client=$(program mariadb mysql) || return 1
     as_mysql timeout 18 "$client" --defaults-file="$1" --connect-timeout=2 -NB 2>/dev/null <<-SQL

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
-# The whole cluster is read-only while the table mysql.galera_swarm_read_only exists: it replicates from another server, or has
-# handed over to its standby. Galera does not replicate read_only, so each member follows the table itself, from its start on.
+# The whole cluster is read-only while the table mysql.galera_swarm_read_only exists: it replicates from
+# another server, or has handed over to its standby. Galera does not replicate read_only, so each member
+# follows the table itself, from its start on.
 
 # The agents keep writing, and an upgrade's account exists on one member only.
 readonly privileged="mysql.global_priv WHERE User NOT LIKE 'galera\\_swarm%'
@@ -34,7 +35,7 @@ read_only_loop() {
         was_primary=yes
         read_note "$run_dir/epoch"
         if [[ -e $read_only_table ]]; then
-            # Repeated for accounts that are created meanwhile.
+            # This is repeated for accounts that are created meanwhile.
             [[ $read_only_table -nt $read_only_file ]] || ((SECONDS >= due)) || continue
             if refuse_writes; then due=$((SECONDS + 15)); else due=0; fi
         elif [[ -e $read_only_file ]]; then
@@ -96,7 +97,8 @@ accept_writes() {
 		END //
 	SQL
     [[ $(noted "$read_only_file") != on ]] || say "The cluster accepts writes again"
-    ((!is_ours)) || { pause 1.5 && rm -f "$read_only_file"; } # until the health check has polled again
+    # The file stays until the health check has polled again.
+    ((!is_ours)) || { pause 1.5 && rm -f "$read_only_file"; }
 }
 
 # Releases up to 0.5.0 marked the accounts with a role. While any role exists, MariaDB lets every login alter
@@ -113,8 +115,8 @@ replace_role() {
 	SQL
 }
 
-# Prints the head of a loop over accounts. The first member of the view gets a head start, because a statement that
-# fails after another member has run it makes the whole cluster vote on the error.
+# Prints the head of a loop over accounts. The first member of the view gets a head start, because a statement
+# that fails after another member has run it makes the whole cluster vote on the error.
 for_each_account() { # "TABLE WHERE CONDITION"
     local accounts="$1 AND (User, Host) <> ('root', 'localhost')"
     cat <<-SQL
@@ -127,7 +129,9 @@ for_each_account() { # "TABLE WHERE CONDITION"
 	SQL
 }
 
-as_local_root() { # statements on stdin, each ending in //; a full server keeps one connection for it
+# Runs the statements on stdin, each of which ends in two slashes. A full server keeps one connection for this
+# account.
+as_local_root() {
     local client login=$run_dir/read-only.cnf output
     client=$(program mariadb mysql) && client_config "$login" root "$secrets_dir/galera_root_password" || return 1
     monitor_options >>"$login"

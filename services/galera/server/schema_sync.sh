@@ -1,19 +1,21 @@
 # shellcheck shell=bash
-# MariaDB syncs neither db.opt nor the deletion of a definition. A power cut could therefore undo CREATE, ALTER or DROP
-# DATABASE, DROP TABLE or DROP VIEW on one member, behind its position. Galera rewrites grastate.dat around every DDL
-# statement, and the member syncs those files whenever that has happened.
-# File schema-synced: TIME MOUNTS   the last change of grastate.dat that is covered, and mounts_id at that time
+# MariaDB syncs neither db.opt nor the deletion of a definition. A power cut could therefore undo CREATE,
+# ALTER or DROP DATABASE, DROP TABLE or DROP VIEW on one member, behind its position. Galera rewrites
+# grastate.dat around every DDL statement, and the member syncs those files whenever that has happened.
+# The file schema-synced holds the time of the last change of grastate.dat that is covered, and mounts_id at
+# that time.
 
 schema_sync_loop() {
     while pause 0.5; do
-        sync_schema 2>/dev/null # a database may be dropped meanwhile; the next call tries again
+        sync_schema 2>/dev/null # If a database is dropped meanwhile, the next call tries again.
     done
 }
 
 sync_schema() {
     local saved=$data_dir/grastate.dat stamp=$run_dir/schema_synced
     local -a newer_than=()
-    # The stamp has the time of the last sync. Any other time counts; if the clock went back, everything is synced.
+    # The stamp has the time of the last sync. Any other time counts; if the clock went back, everything is
+    # synced.
     [[ -e $saved && ($saved -nt $stamp || $saved -ot $stamp) ]] || return 0
     [[ ! -e $stamp || $saved -ot $stamp ]] || newer_than=(-newer "$stamp")
     touch -r "$saved" "$stamp.$BASHPID" &&
@@ -23,11 +25,12 @@ sync_schema() {
 
 changed_at() { find "$1" -printf '%T@'; }
 
-# Changes when the page cache may have been lost: at a reboot, or when a file system is mounted again.
+# Prints a value that changes when the page cache may have been lost: at a reboot, or when a file system is
+# mounted again.
 mounts_id() { { cat /proc/sys/kernel/random/boot_id && ls -di /sys/fs/{ext4,xfs,btrfs}/*; } 2>/dev/null | cksum; }
 
-# Runs once, before sync_schema. Marks the data if the power failed between a schema change and its sync.
-# state.sh turns that mark into flaw=ddl, so the member needs an SST to join.
+# This runs once, before sync_schema. It marks the data if the power failed between a schema change and its
+# sync. state.sh turns that mark into flaw=ddl, so the member needs an SST to join.
 check_schema_sync() {
     local time mounts
     read -r time mounts <<<"$(noted "$keep_dir/schema-synced")"

@@ -14,21 +14,22 @@ galera_library() {
 }
 
 # These timeouts are for failureDetection `fast`: a dead member delays a write by at most 3 s.
-# Galera requires keepalive < suspect < inactive
-# and install < inactive. A member that is silent for suspect_timeout is evicted, and returns by IST.
-# pc.recovery is off, so that only the members' election bootstraps a Primary component, never a leftover file.
+# Galera requires keepalive < suspect < inactive and install < inactive. A member that is silent for
+# suspect_timeout is evicted, and returns by IST. pc.recovery is off, so that only the members' election
+# bootstraps a Primary component, never a leftover file.
 provider_options() {
     printf '%s;' evs.keepalive_period=PT0.5S evs.inactive_check_period=PT0.25S evs.suspect_timeout=PT1.5S \
         evs.inactive_timeout=PT4S evs.install_timeout=PT3S evs.join_retrans_period=PT0.3S gmcast.peer_timeout=PT2S \
         pc.recovery=false pc.wait_prim_timeout=PT15S gcache.recover=yes \
         "gcache.size=${GALERA_GCACHE_MB:-${GALERA_DEFAULT_GCACHE_MB:-256}}M"
-    printf '%s' "${GALERA_PROVIDER_OPTIONS-}${GALERA_SEGMENT:+gmcast.segment=$GALERA_SEGMENT;}" # the later option wins
+    # The later option wins.
+    printf '%s' "${GALERA_PROVIDER_OPTIONS-}${GALERA_SEGMENT:+gmcast.segment=$GALERA_SEGMENT;}"
     members_tls_options
 }
 
 # Galera verifies the issuer of a peer's certificate, but no name. A socket that accepts both TLS and plain
-# connections (socket.dynamic) blocks for up to 0.75 s on each new one (gu_asio_stream_engine.cpp). Several such waits
-# can add up, hence the longer timeouts.
+# connections (socket.dynamic) blocks for up to 0.75 s on each new one (gu_asio_stream_engine.cpp). Several
+# such waits can add up, hence the longer timeouts.
 members_tls_options() {
     [[ -n ${GALERA_TLS_MEMBERS-} ]] || return 0
     printf '%s;' socket.ssl=yes "socket.ssl_cert=$run_dir/tls/members.pem" "socket.ssl_key=$run_dir/tls/members.pem" \
@@ -42,9 +43,9 @@ tls_options() {
     [[ -z ${GALERA_TLS_CLIENTS-} ]] || printf '%s\n' "ssl_cert=$run_dir/tls/clients.pem" "ssl_key=$run_dir/tls/clients.pem"
 }
 
-# Options that wsrep_sst_galera_swarm selects for an encrypted transfer. With ssl-mode alone, MariaDB before 10.11.19,
-# 11.4.13 and 11.8.9 falls back to plain text if a certificate or key is missing (MDEV-28233); with encrypt=3 it
-# fails.
+# Prints the options that wsrep_sst_galera_swarm selects for an encrypted transfer. With ssl-mode alone,
+# MariaDB before 10.11.19, 11.4.13 and 11.8.9 falls back to plain text if a certificate or key is missing
+# (MDEV-28233); with encrypt=3 it fails.
 transfer_tls_options() {
     [[ -z ${GALERA_TLS_MEMBERS-} ]] || printf '%s\n' '[sst-tls]' transferfmt=socat encrypt=3 ssl-mode=VERIFY_CA \
         "tca=$run_dir/tls/members-authority.pem" "tcert=$run_dir/tls/members.pem" "tkey=$run_dir/tls/members.pem"
@@ -56,7 +57,8 @@ write_server_config() {
     umask 077
     {
         default_options
-        for directory in "$config_dir/mariadb.conf.d" "$config_dir/conf.d"; do # the user's files are in the latter
+        # The user's files are in conf.d.
+        for directory in "$config_dir/mariadb.conf.d" "$config_dir/conf.d"; do
             [[ ! -d $directory ]] || printf '!includedir %s/\n' "$directory"
         done
         cat <<-OWNED
@@ -90,8 +92,9 @@ write_server_config() {
     link_log_directories
 }
 
-# Links the user's log directories into the volume. Otherwise the logs would be lost with the container, or the server
-# would fail if the image lacks the directory. Crash recovery needs the binary log, so it must stay with the data.
+# Links the user's log directories into the volume. Otherwise the logs would be lost with the container, or
+# the server would fail if the image lacks the directory. Crash recovery needs the binary log, so it must stay
+# with the data.
 link_log_directories() {
     local directory kept
     my_print_defaults --defaults-file="$run_dir/my.cnf" mysqld server mariadb mariadbd galera 2>/dev/null |
@@ -105,9 +108,10 @@ link_log_directories() {
     return 0
 }
 
-# While the server is nearly full, crowded_file redirects clients to the extra port. There root replaces mysql, which
-# can log in only on the socket. The later option wins.
-client_config() { # FILE USER PASSWORD_FILE [OPTIONS]; keeps passwords out of argument lists
+# Writes an option file for a client, which keeps the password out of argument lists. While the server is
+# nearly full, crowded_file redirects clients to the extra port. There root replaces mysql, which can log in
+# only on the socket. The later option wins.
+client_config() { # FILE USER PASSWORD_FILE [OPTIONS]
     local password before="" after=""
     [[ ! -e $crowded_file ]] || case $2 in
     galera_swarm_monitor | galera_swarm_agent) before="!include $crowded_file" ;;
@@ -120,16 +124,17 @@ client_config() { # FILE USER PASSWORD_FILE [OPTIONS]; keeps passwords out of ar
         "${GALERA_TLS_CLIENTS:+disable-ssl-verify-server-cert}" ${after:+"$after"} >"$1") && chown mysql: "$1"
 }
 
-# ---- our address on the network we share with the peers ----------------------------------------------------------
+# ---- our address on the network we share with the peers ----------------------------------------------------
 
 ip_number() {
     local IFS=.
-    # shellcheck disable=SC2086 # split on the dots
+    # shellcheck disable=SC2086 # The address is split on its dots.
     set -- $1
     printf '%s' "$((($1 << 24) | ($2 << 16) | ($3 << 8) | $4))"
 }
 
-# Parses /proc/net/route on stdin into NETWORK MASK INTERFACE, with numbers; the default route is "0 0 INTERFACE".
+# Parses /proc/net/route on stdin into NETWORK MASK INTERFACE, with numbers; the default route is "0 0
+# INTERFACE".
 local_networks() {
     local interface destination mask
     while read -r interface destination _ _ _ _ _ mask _; do
@@ -139,9 +144,9 @@ local_networks() {
     done
 }
 
-# A member has an address in each of its networks, and peers cannot reach the one in docker_gwbridge. Prefers the
-# address that the peers' name resolves to, then one in a peer's network, then one on an interface without the default
-# route.
+# A member has an address in each of its networks, and peers cannot reach the one in docker_gwbridge. This
+# prints the best one: the address that the peers' name resolves to, then one in a peer's network, then one on
+# an interface without the default route.
 own_address() { # PEER_ADDRESS...
     local own address peer network mask interface resolved gateway=""
     own=$(hostname -I | tr ' ' '\n' | grep -E '^[0-9.]+$')
@@ -167,7 +172,7 @@ own_address() { # PEER_ADDRESS...
     printf '%s' "${own%%$'\n'*}"
 }
 
-# ---- the state file of the provider ------------------------------------------------------------------------------
+# ---- the state file of the provider ------------------------------------------------------------------------
 
 write_grastate() { # UUID SEQNO SAFE
     local temp_file=$data_dir/grastate.dat.galera-swarm
@@ -175,25 +180,29 @@ write_grastate() { # UUID SEQNO SAFE
         chown mysql: "$temp_file" && sync "$temp_file" && mv -f "$temp_file" "$data_dir/grastate.dat" && sync "$data_dir"
 }
 
-# ---- its version -------------------------------------------------------------------------------------------------
+# ---- its version -------------------------------------------------------------------------------------------
 
-server_version() { # 10.11.14
+# Prints the version, such as 10.11.14.
+server_version() {
     local server
     server=$(program mariadbd mysqld) && "$server" --no-defaults --version | sed 's/.* Ver //; s/[^0-9.].*//'
 }
 
-# Was the data last used by a newer release series? Then not even its position may be recovered.
-is_newer_data() { # sets result to the version that last used it
+# Returns 0 if the data was last used by a newer release series, and sets result to that version. Then not
+# even the data's position may be recovered.
+is_newer_data() {
     local own
     own=$(server_series)
     read_note "$keep_dir/server"
     [[ $own != - && -z $(foreign_flavor) && $result =~ ^([0-9]+)\.([0-9]+)\. ]] && ((BASH_REMATCH[1] * 100 + BASH_REMATCH[2] > own))
 }
 
-# ---- running -----------------------------------------------------------------------------------------------------
+# ---- running -----------------------------------------------------------------------------------------------
 
-# view_floor: this run of the server records only views with a higher seqno; -1 when it bootstraps.
-start_server() { # ADDRESS START_POSITION(- for none) OPTION...
+# Starts the server in the background, and sets server_pid and log_pid. START_POSITION is "-" if there is
+# none. This run of the server records only views with a higher seqno than the caller's view_floor, which is
+# -1 for a bootstrap.
+start_server() { # ADDRESS START_POSITION OPTION...
     local server address=$1 result tls_required file
     local -a options=("${@:3}")
     server=$(program mariadbd mysqld) || return 1
@@ -202,16 +211,16 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
         return 1
     fi
     [[ $2 == - ]] || options+=("--wsrep-start-position=$2")
-    # shellcheck disable=SC2207 # one word or none from each
+    # shellcheck disable=SC2207 # Each function prints one word or none.
     options+=($(scheduler_option) $(read_only_option))
     while read -r file; do
-        copy_tls_file "$file" # it may have been renewed while the member was parked
+        copy_tls_file "$file" # It may have been renewed while the member was parked.
     done < <(tls_files)
     read_tls_requirement
     [[ $tls_required == OFF ]] || options+=(--require-secure-transport=ON)
     note "$run_dir/secure_transport" "$tls_required"
     rm -f "$run_dir"/{status,was_primary,sst_synced,newest_view,view_now,views,gives,lost,step_down,draining,tables,trusted}
-    rm -f "$run_dir/serves" # the last poll was of the previous server
+    rm -f "$run_dir/serves" # The last poll was of the previous server.
     ((view_floor < 0)) || note "$run_dir/newest_view" "$((view_floor + 1))"
     read_note "$run_dir/server"
     [[ $result == "$(noted "$keep_dir/server")" ]] || note_durably "$keep_dir/server" "$result" || return 1
@@ -219,7 +228,8 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     : >"$log_file"
     rm -f "$run_dir/died_at"
     chown mysql: "$log_file"
-    # By default, glibc learns to keep freed blocks of up to 32 MiB, so ending a session might free nothing (memory.sh).
+    # By default, glibc learns to keep freed blocks of up to 32 MiB, so ending a session might free nothing
+    # (memory.sh).
     (export MALLOC_MMAP_THRESHOLD_=$((4 << 20)) MALLOC_TRIM_THRESHOLD_=$((8 << 20)) &&
         become_mysql "$server" --defaults-file="$run_dir/my.cnf" --wsrep-cluster-address="gcomm://$address" \
             --wsrep-node-address="$node_address" "${options[@]}") &
@@ -229,9 +239,10 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
 }
 
 # After a crash, Galera searches the unused part of the gcache for older write sets, eight bytes at a time
-# (gcache_rb_store.cpp). A ring that has not wrapped has none, so its preamble gets the offset of a clean shutdown.
-# The newest write sets begin there unless that place is empty, so a wrong guess costs only older ones.
-# The used part is read whole. A joiner deletes more than 256 MiB of it instead, since its donor has the write sets.
+# (gcache_rb_store.cpp). A ring that has not wrapped has none, so its preamble gets the offset of a clean
+# shutdown. The newest write sets begin there unless that place is empty, so a wrong guess costs only older
+# ones. The used part is read whole. A joiner deletes more than 256 MiB of it instead, since its donor has the
+# write sets.
 shorten_gcache_scan() {
     local file=$data_dir/galera.cache preamble size crashed=$'^Version: 2\nGID: [0-9a-f-]{36}\nsynced: 0\n\n$'
     { IFS= read -r -d '' -n 1024 preamble <"$file"; } 2>/dev/null && [[ $preamble =~ $crashed ]] || return 0
@@ -244,8 +255,9 @@ shorten_gcache_scan() {
     cmp -s -n 24 -i 1280:0 "$file" /dev/zero || printf '%soffset: 1280\n\n' "${preamble%?}" 1<>"$file"
 }
 
-# The gcache is not synced, so a power cut can tear it. This member's may then fail its start, and a donor's every IST.
-avoid_damaged_gcache() { # after the server has exited
+# The gcache is not synced, so a power cut can tear it. This member's may then fail its start, and a donor's
+# every IST. Call this after the server has exited.
+avoid_damaged_gcache() {
     [[ ! -e $run_dir/was_primary ]] || return 0
     if grep -qF 'Receiving IST failed' "$log_file"; then
         # The second failure at the same position forces an SST.
@@ -265,7 +277,8 @@ kill_sst_scripts() {
     return 0
 }
 
-with_descendants() { # (PIDs on stdin) -> those PIDs and all their descendants
+# Prints the PIDs on stdin and those of all their descendants.
+with_descendants() {
     { sed 's/^/root /' && cat /proc/[0-9]*/status 2>/dev/null; } | awk '
         $1 == "root" { root[$2] = 1 }
         $1 == "Pid:" { pid = $2 }

@@ -1,24 +1,26 @@
 # shellcheck shell=bash
-# How a member stops when its container gets a signal.
+# This file stops a member when its container gets a signal.
 #
-# A shell that traps a signal must not run $(...). If the signal is pending when bash 5.2 parses a command substitution,
-# bash skips the trap and carries on (parse_command in eval.c). So PID 1 only passes the signal to a child, which does
-# the work. The signal kills that child, except while it waits for its server.
+# A shell that traps a signal must not run $(...). If the signal is pending when bash 5.2 parses a command
+# substitution, bash skips the trap and carries on (parse_command in eval.c). So PID 1 only passes the signal
+# to a child, which does the work. The signal kills that child, except while it waits for its server.
 
-run_as_pid_1() { # FUNCTION; exits with its status, or with 0 after a stop
+# Runs the function in a child, and exits with its status, or with 0 after a stop.
+run_as_pid_1() { # FUNCTION
     local child stopping="" signalled waited
     "$1" &
     child=$!
     trap 'signalled=yes stopping=yes; kill -TERM "$child" 2>/dev/null' TERM INT QUIT
     trap 'signalled=yes' HUP USR1 USR2
     wait_for "$child"
-    trap - TERM INT QUIT # end_discovery runs $(...)
+    trap - TERM INT QUIT # end_discovery runs $(...).
     [[ -z $stopping ]] || { say "Stopped" && waited=0; }
     [[ ! -d $run_dir ]] || end_discovery
     exit "$waited"
 }
 
-# Waits until the server has exited, and stops it on a signal. Sets server_status, and stopping after a signal.
+# Waits until the server has exited, and stops it on a signal. It sets server_status, and also `stopping`
+# after a signal.
 wait_for_server() {
     trap on_stop TERM
     wait_for "$server_pid"
@@ -26,7 +28,8 @@ wait_for_server() {
     server_status=$waited
 }
 
-wait_for() { # PID; sets waited to its exit status. A signal interrupts the wait, not the process.
+# Waits for a process, and sets `waited` to its exit status. A signal interrupts the wait, not the process.
+wait_for() { # PID
     while :; do
         signalled=""
         wait "$1"
@@ -35,8 +38,9 @@ wait_for() { # PID; sets waited to its exit status. A signal interrupts the wait
     done
 }
 
-# A server that was Primary may shut down for as long as it works; a joiner has no data to lose. Swarm repeats the
-# signal when a stopping task is updated (swarmkit, agent/task.go), so a second signal must not speed up the stop.
+# A server that was Primary may shut down for as long as it works; a joiner has no data to lose. Swarm repeats
+# the signal when a stopping task is updated (swarmkit, agent/task.go), so a second signal must not speed up
+# the stop.
 on_stop() {
     local result
     signalled=yes
@@ -44,7 +48,8 @@ on_stop() {
     stopping=yes
     read_phase
     if [[ $result == primary && ! -e $drain_file ]]; then
-        { drain; stop_server; } & # in the background, so that the server's exit is noticed at any time
+        # This runs in the background, so that the server's exit is noticed at any time.
+        { drain; stop_server; } &
     else
         stop_server
     fi

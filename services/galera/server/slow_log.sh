@@ -1,8 +1,9 @@
 # shellcheck shell=bash
-# Rotates the slow log, which the server cannot do. `galera-swarm logs --slow` reads these two files in the volume:
+# Rotates the slow log, which the server cannot do. `galera-swarm logs --slow` reads these two files in the
+# volume:
 #   slow-log         the path of the current file       slow-log.1   the previous file
 
-: "${slow_log_limit:=100000000}" "${slow_log_interval:=5}" # bytes, seconds
+: "${slow_log_limit:=100000000}" "${slow_log_interval:=5}" # These are in bytes and in seconds.
 readonly without_quorum='SET SESSION wsrep_dirty_reads = ON'
 
 slow_log_loop() {
@@ -15,7 +16,8 @@ slow_log_loop() {
             as_mysql mv -f "$file" "$keep_dir/slow-log.1" && must_reopen=yes
         fi
         [[ -n $must_reopen ]] || continue
-        if reopen_slow_log mysql monitor || reopen_slow_log root root; then # on Percona, only root may
+        if reopen_slow_log mysql monitor || reopen_slow_log root root; then
+            # On Percona, only root may reopen it.
             must_reopen=""
         elif [[ $must_reopen == yes ]]; then
             say "Cannot reopen the slow log yet; the server writes to $keep_dir/slow-log.1"
@@ -30,8 +32,9 @@ reopen_slow_log() { # USER SECRET
         as_mysql timeout 4 "$client" --defaults-file="$login" -e "$without_quorum; FLUSH LOCAL SLOW LOGS" 2>/dev/null
 }
 
-# Asks the server, since several options and SET GLOBAL can name the file.
-find_slow_log() { # sets file
+# Sets the caller's `file` to the slow log's path. It asks the server, since several options and SET GLOBAL
+# can name the file.
+find_slow_log() {
     local is_on name
     read -r is_on name <<<"$(as_supervisor "$without_quorum; SELECT @@global.slow_query_log, @@slow_query_log_file" 4)"
     [[ $is_on != 0 ]] || return 0

@@ -1,15 +1,16 @@
 # shellcheck shell=bash
-# The certificates for clients and for traffic between members. The latter has its own CA, since any certificate from
-# that CA can join the cluster. The Pulumi program writes them to a volume that only root can read
-# (providers/galera/tls_files.py). The database server uses copies in memory, and reloads them while it runs. Each
-# certificate shares a file with its key, so that they are replaced together.
+# This file manages the certificates for clients and for traffic between members. The latter has its own CA,
+# since any certificate from that CA can join the cluster. The Pulumi program writes them to a volume that
+# only root can read (providers/galera/tls_files.py). The database server uses copies in memory, and reloads
+# them while it runs. Each certificate shares a file with its key, so that they are replaced together.
 
 tls_files() {
     [[ -z ${GALERA_TLS_CLIENTS-} ]] || printf '%s\n' clients.pem
     [[ -z ${GALERA_TLS_MEMBERS-} ]] || printf '%s\n' members.pem members-authority.pem
 }
 
-await_certificates() { # no server starts without them
+# Waits for the certificates, without which no server starts.
+await_certificates() {
     local file
     while read -r file; do
         (umask 077 && mkdir -p "$run_dir/tls") && chown mysql: "$run_dir/tls"
@@ -26,10 +27,12 @@ copy_tls_file() { # NAME
     { cp -p "$tls_dir/$1" "$temp_file" && chown mysql: "$temp_file" && mv -f "$temp_file" "$run_dir/tls/$1"; } 2>/dev/null
 }
 
-has_changed() { [[ $1 -nt $2 || ($1 -ot $2 && -e $1) ]]; } # FILE COPY: a clock may have been set back
+# Returns 0 if the two modification times differ. An older time counts too, since a clock may have been set
+# back.
+has_changed() { [[ $1 -nt $2 || ($1 -ot $2 && -e $1) ]]; } # FILE COPY
 
-# Called periodically while the server runs; starts no process unless a file has changed. A failed reload is retried
-# at the next call.
+# Reloads changed certificates. This is called periodically while the server runs, and starts no process
+# unless a file has changed. A failed reload is retried at the next call.
 renew_certificates() {
     local file client login output
     local -a renewed=()
@@ -42,8 +45,8 @@ renew_certificates() {
         copy_tls_file "$file"
     done
     client_config "$login" mysql "$secrets_dir/galera_monitor_password"
-    # This reloads Galera's certificates too (sql_reload.cc). wsrep_dirty_reads allows the statement without quorum,
-    # which the server may have lost because its peers reject the old certificate.
+    # This reloads Galera's certificates too (sql_reload.cc). wsrep_dirty_reads allows the statement without
+    # quorum, which the server may have lost because its peers reject the old certificate.
     if output=$(as_mysql timeout 4 "$client" --defaults-file="$login" --connect-timeout=2 \
         -e 'SET SESSION wsrep_dirty_reads = ON; FLUSH LOCAL SSL' 2>&1); then
         say "Loaded the new certificates: ${renewed[*]}"
@@ -54,11 +57,12 @@ renew_certificates() {
     rm -f "$login"
 }
 
-# ---- clients without TLS ---------------------------------------------------------------------------------------------------
+# ---- clients without TLS -----------------------------------------------------------------------------------
 
-# Plain connections are refused only if two files agree: `clients`, written before the stack's own clients change, and
-# `demanded`, written after they have. So no client is locked out while TLS is being required, or made optional again.
-read_tls_requirement() { # sets demand
+# Sets the caller's tls_required to ON or OFF. Plain connections are refused only if two files agree:
+# `clients`, written before the stack's own clients change, and `demanded`, written after they have. So no
+# client is locked out while TLS is being required, or made optional again.
+read_tls_requirement() {
     local result
     tls_required=OFF
     [[ -n ${GALERA_TLS_CLIENTS-} && -e $tls_dir/demanded ]] || return 0
@@ -66,8 +70,9 @@ read_tls_requirement() { # sets demand
     [[ $result != required ]] || tls_required=ON
 }
 
-# require_secure_transport is dynamic, but only root may set it.
-apply_tls_requirement() { # called periodically; starts no process unless the setting has changed
+# Updates require_secure_transport, which is dynamic, but which only root may set. This is called
+# periodically, and starts no process unless the setting has changed.
+apply_tls_requirement() {
     local result tls_required client login output
     read_tls_requirement
     read_note "$run_dir/secure_transport" OFF

@@ -1,16 +1,18 @@
 # shellcheck shell=bash
-# The system tables (the database mysql) belong to one release series, such as 10.11. A newer server runs on them, but
-# lacks some features until mariadb-upgrade has run. Each member upgrades its own tables without replicating the
-# statements, since the others may still run the older server.
+# The system tables (the database mysql) belong to one release series, such as 10.11. A newer server runs on
+# them, but lacks some features until mariadb-upgrade has run. Each member upgrades its own tables without
+# replicating the statements, since the others may still run the older server.
 #
-# The state of the upgrade is read from the data, which may come from another member: a table's file records the
-# server version that last created or checked it, and a marker table exists while an upgrade is unfinished.
+# The state of the upgrade is read from the data, which may come from another member: a table's file records
+# the server version that last created or checked it, and a marker table exists while an upgrade is
+# unfinished.
 #
-# $run_dir/tables has the state for a rolling upgrade:  fit, behind, or failed TRIES REASON
+# The file `tables` in run_dir has the state for a rolling upgrade: "fit", "behind" or "failed TRIES REASON".
 
-readonly upgrade_marker_table=galera_swarm_upgrade # in the database mysql
+readonly upgrade_marker_table=galera_swarm_upgrade # It is in the database mysql.
 
-system_tables_series() { # the release series that last created or checked the system tables
+# Prints the release series that last created or checked the system tables.
+system_tables_series() {
     local version
     version=$(od -An -tu4 -j51 -N4 "$data_dir/mysql/global_priv.frm" 2>/dev/null) && printf '%d' "$((version / 100))"
 }
@@ -19,7 +21,8 @@ are_tables_current() {
     [[ ! -e $data_dir/mysql/$upgrade_marker_table.frm && $(system_tables_series) == "$(server_series)" ]]
 }
 
-# Called as soon as the data is present, before the server reports Synced.
+# Records whether the tables need an upgrade. This is called as soon as the data is present, before the server
+# reports Synced.
 check_system_tables() {
     [[ ! -e $run_dir/tables ]] || return 0
     if are_tables_current; then note "$run_dir/tables" fit; else note "$run_dir/tables" behind; fi
@@ -32,8 +35,9 @@ record_synced() {
     [[ $result != fit ]] || note "$run_dir/once_synced" yes
 }
 
-# Runs in the background until the upgrade is done or the server exits. A member that becomes Primary again (after
-# donating or losing quorum) starts another run. The lock keeps two runs from dropping each other's account.
+# Runs in the background until the upgrade is done or the server exits. A member that becomes Primary again
+# (after donating or losing quorum) starts another run. The lock keeps two runs from dropping each other's
+# account.
 upgrade_tables_until_done() {
     local result tries=0 lock
     exec {lock}>"$run_dir/upgrade.lock" && take_lock "$lock"
@@ -53,7 +57,9 @@ upgrade_tables_until_done() {
     done
 }
 
-upgrade_tables() { # sets failure
+# Runs mariadb-upgrade once, and sets failure. The functions that it calls read its locals client and
+# password.
+upgrade_tables() {
     local client upgrade login=$run_dir/upgrade.cnf status password
     failure="this image has no mariadb-upgrade"
     client=$(program mariadb mysql) && upgrade=$(program mariadb-upgrade mysql_upgrade 2>/dev/null) || return 1
@@ -69,7 +75,8 @@ upgrade_tables() { # sets failure
     return "$status"
 }
 
-report_phases() { # (the output of mariadb-upgrade on stdin)
+# Reports the progress from the output of mariadb-upgrade on stdin.
+report_phases() {
     local line
     while IFS= read -r line; do
         [[ $line != 'Phase '* ]] || report upgrade-progress "mariadb-upgrade: phase ${line#Phase }"
@@ -95,7 +102,8 @@ end_upgrade() {
 	SQL
 }
 
-run_unreplicated() { # runs the statements on stdin as root, without replicating them
+# Runs the statements on stdin as root, without replicating them.
+run_unreplicated() {
     client_config "$run_dir/login" root "$secrets_dir/galera_root_password" &&
         { printf 'SET SESSION wsrep_on = OFF, sql_log_bin = OFF, slow_query_log = OFF;\n' && cat; } |
         as_mysql "$client" --defaults-file="$run_dir/login"

@@ -1,47 +1,56 @@
 # shellcheck shell=bash
-# Determines whether a server whose position does not advance is working on a transaction, from the kernel's thread
-# and disk counters, and if not, what it waits for. examine_stall keeps the counters. In doubt, the server is working.
+# Determines whether a server whose position does not advance is working on a transaction, from the kernel's
+# thread and disk counters, and if not, what it waits for. examine_stall keeps the counters. In doubt, the
+# server is working.
 
 : "${proc_dir:=/proc}" "${block_dir:=/sys/block}"
-readonly read_statement='^([ (]|\\[NT])*(SELECT|SHOW|WITH)' # in upper case; the client prints a newline as \n
+# This pattern is for a statement in upper case. The client prints a newline as \n.
+readonly read_statement='^([ (]|\\[NT])*(SELECT|SHOW|WITH)'
 readonly ddl_statement='^([ ]|\\[NT]|/\*.*\*/)*(ALTER|CREATE|DROP|OPTIMIZE|REPAIR|TRUNCATE)'
 
-sample_activity() { # 0 if the server worked on a transaction since the last sample, 2 if unknown; sets cause
+# Returns 0 if the server has worked on a transaction since the last sample, 1 if not, and 2 if that is
+# unknown. It sets cause. The functions that it calls share its locals runs_ddl, waits_for_disk and tasks, the
+# server's threads in /proc.
+sample_activity() {
     local result thread working="" waits_for_disk="" runs_ddl=""
     read_note "$run_dir/server_pid"
     local tasks=$proc_dir/$result/task
     find_threads || return 2
     [[ $cause != disk-full ]] || return 1
     if [[ $cause == stalled && -z $runs_ddl ]] && is_out_of_space; then
-        [[ -z ${ahead-} ]] || cause=disk-full # until a peer is known to be ahead, there may be nothing to apply
+        # Until a peer is known to be ahead, there may be nothing to apply.
+        [[ -z ${ahead-} ]] || cause=disk-full
         return 1
     fi
     [[ -n $threads ]] || threads=$(cd "$tasks" 2>/dev/null && echo *)
     for thread in $threads; do
         ! is_thread_active "$thread" || working=yes
     done
-    ! is_disk_active || [[ $cause == stalled-lock || -n $desynced ]] || working=yes # otherwise a dump or backup is reading
+    # Behind a lock or while desynced, a busy disk only means that a dump or backup is reading.
+    ! is_disk_active || [[ $cause == stalled-lock || -n $desynced ]] || working=yes
     [[ -n $working ]] && return
     [[ -z $waits_for_disk ]] || cause=stalled-disk
     return 1
 }
 
-# A full btrfs searches for space before it writes each page, even of an allocated file such as the gcache. Threads and
-# disk look busy, but a transaction of a few megabytes takes minutes, and then usually fails.
+# A full btrfs searches for space before it writes each page, even of an allocated file such as the gcache.
+# Threads and disk look busy, but a transaction of a few megabytes takes minutes, and then usually fails.
 is_out_of_space() { [[ -n $(room_left 1024) ]]; }
 
-# Finds the appliers and the sessions that may block them: DDL and large commits run in the client's thread. Readers
-# are skipped, or they would hide a stall. The first statement needs no temporary file, so it works on a full disk.
-# Sets alters, a local of sample_activity, if DDL is running. Also sets these locals of examine_stall (stall.sh):
-#   cause      what the server seems to wait for: disk-full, stalled-lock, or stalled if that is unknown
-#   threads    the kernel's ids of those threads, if the server reports them; if empty, all threads are sampled
-#   now        the seqno of the last commit, which is_position_unchanged compares with position, the seqno at the start
-#   desynced   not empty if wsrep_local_state is 2 (Donor/Desynced), as during a backup or an SST
-#   waiting    the length of the receive queue
-#   commits    not empty if a client's write is under way, and does not wait for a table's lock
-#   since_dump the samples since a query of mariadb-dump or mydumper was seen
-# While flow is mute, the status is not queried, so now, desynced and waiting keep their values.
-find_threads() { # 1 if the server was too slow
+# Finds the appliers and the sessions that may block them: DDL and large commits run in the client's thread.
+# Readers are skipped, or they would hide a stall. The first statement needs no temporary file, so it works on
+# a full disk. It returns 1 if the server was too slow. It sets runs_ddl if DDL is running, and these locals
+# of examine_stall (stall.sh):
+#   cause           what the server seems to wait for: disk-full, stalled-lock, or stalled if that is unknown
+#   threads         the kernel's ids of those threads, if the server reports them; if empty, all are sampled
+#   sampled_seqno   the seqno of the last commit
+#   desynced        not empty if wsrep_local_state is 2 (Donor/Desynced), as during a backup or an SST
+#   queue_length    the length of the receive queue
+#   has_commits     not empty if a client's write is under way, and does not wait for a table's lock
+#   since_dump      the samples since a query of mariadb-dump or mydumper was seen
+# While flow is mute, the status is not queried, so sampled_seqno, desynced and queue_length keep their
+# values.
+find_threads() {
     local id user command seconds state statement has_status=""
     local query="SHOW PROCESSLIST; SELECT 'thread', CONCAT(id, ':', tid) FROM information_schema.processlist"
     local -A counts=()
@@ -72,15 +81,18 @@ find_threads() { # 1 if the server was too slow
             ;;
         esac
     done < <(as_supervisor "$query" | tr '\t' '\037')
-    [[ -z $runs_ddl ]] || threads="" cause=${cause%-lock} # DDL uses helper threads (full-text index): count all
+    # DDL uses helper threads, as for a full-text index, so all threads count.
+    [[ -z $runs_ddl ]] || threads="" cause=${cause%-lock}
     [[ -n $has_status || $flow == mute ]]
 }
 
-# An idle thread wakes about once a second, for microseconds. A thread starved of CPU is runnable in every sample.
-is_thread_active() { # ID; sets waits_for_disk if it waits for the disk
+# An idle thread wakes about once a second, for microseconds. A thread starved of CPU is runnable in every
+# sample. This sets waits_for_disk if the thread waits for the disk.
+is_thread_active() { # ID
     local line nanoseconds switches state before=${cpu_time_of[$1]-} earlier=${switches_of[$1]-0} runnable=${was_runnable[$1]-}
     { IFS= read -r line <"$tasks/$1/stat"; } 2>/dev/null || return 1
-    { read -r nanoseconds _ switches <"$tasks/$1/schedstat"; } 2>/dev/null || return 0 # this kernel has no schedstat
+    # If the kernel has no schedstat, the thread counts as active.
+    { read -r nanoseconds _ switches <"$tasks/$1/schedstat"; } 2>/dev/null || return 0
     line=${line##*) } state=${line%% *}
     cpu_time_of[$1]=$nanoseconds switches_of[$1]=$switches was_runnable[$1]=${state//[!R]/}
     [[ $state != D ]] || waits_for_disk=yes
@@ -89,8 +101,8 @@ is_thread_active() { # ID; sets waits_for_disk if it waits for the disk
         { [[ $state == D ]] && ((switches > earlier)); }
 }
 
-# A busy disk that completes requests is slow, not dead. Btrfs has no real device number, so the name is matched too.
-# On LUKS or LVM, the mount shows the mapper's name, and the counters the kernel's (dm-0).
+# A busy disk that completes requests is slow, not dead. Btrfs has no real device number, so the name is
+# matched too. On LUKS or LVM, the mount shows the mapper's name, and the counters the kernel's (dm-0).
 is_disk_active() {
     local before=$disk_before busy
     read -r disk_before busy < <(awk -v at="$data_dir" -v block="$block_dir" '
@@ -101,7 +113,8 @@ is_disk_active() {
     [[ $disk_before != "$before" && (${busy:-0} != 0 || -n $waits_for_disk) ]]
 }
 
-as_supervisor() { # STATEMENTS [SECONDS]; runs them as the account that can see and kill every session
+# Runs the statements as the account that can see and kill every session.
+as_supervisor() { # STATEMENTS [SECONDS]
     local client login=$run_dir/supervisor.cnf
     client=$(program mariadb mysql) || return 1
     [[ -s $login ]] || client_config "$login" mysql "$secrets_dir/galera_monitor_password" "$(monitor_options)"

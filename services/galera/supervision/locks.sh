@@ -1,23 +1,24 @@
 # shellcheck shell=bash
-# Lets a client keep a read lock, as dumps do, although this member cannot apply transactions meanwhile. The member
-# queues them without pausing the cluster, takes no new readers, and remains the writer if it is.
+# Lets a client keep a read lock, as dumps do, although this member cannot apply transactions meanwhile. The
+# member queues them without pausing the cluster, takes no new readers, and remains the writer if it is.
 #
-# $run_dir/locked    exists while the stall is a client's lock that is tolerated; not empty if the writer may keep its role
-# $run_dir/relaxed   LIMIT THREADS: gcs.fc_limit and wsrep_slave_threads from before flow control was relaxed
+# It keeps two files in run_dir:
+#   locked    exists while a client's lock is tolerated; not empty if the writer may keep its role
+#   relaxed   LIMIT THREADS: gcs.fc_limit and wsrep_slave_threads from before flow control was relaxed
 #
-# These functions share the locals of examine_stall (stall.sh), and keep there:
-#   was_writer   not empty if this member was the writer when it stopped; one that is locked must not become it
-#   since_dump   the samples since a dump's query was last seen
-#   lock_samples   the samples for which the lock has been tolerated
-#   deserted     the consecutive queries of the peers that found none that applies transactions
+# These functions share the locals of examine_stall (stall.sh), and keep their state in these:
+#   was_writer               not empty if this member was the writer when it stalled; a locked one must not become it
+#   since_dump               the samples since a dump's query was last seen
+#   lock_samples             the samples for which the lock has been tolerated
+#   rounds_without_applier   the consecutive queries of the peers that found none that applies transactions
 #   has_killed_sessions      not empty once the sessions were closed at a limit
 
 readonly max_queued_behind_lock=1000000
-# Galera's gcs.fc_limit while a lock is held. It is higher than the limit above, which must be reached first.
-# The agents recognise such a member by this value (services/agent_common/locks.py).
+# This is Galera's gcs.fc_limit while a lock is held. It is higher than the limit above, which must be reached
+# first. The agents recognise such a member by this value (services/agent_common/locks.py).
 readonly relaxed_flow_limit=2000001
 
-# Decides about a stall that may be a client's lock. Returns 1 if the usual steps against a stall apply.
+# Decides about a stall that may be a client's lock. It returns 1 if the usual steps against a stall apply.
 tolerate_lock() {
     local limit
     [[ -z $has_killed_sessions ]] && is_clients_lock || return 1
@@ -36,22 +37,27 @@ tolerate_lock() {
 
 is_clients_lock() {
     if [[ $cause == stalled-lock ]]; then
-        # The poll needs a moment to see that flow control has ended. If it does not end, the lock cannot stay.
+        # The poll needs a moment to see that flow control has ended. If it does not end, the lock cannot
+        # stay.
         [[ $flow != pausing ]] || ((idle < samples_to_end_sessions)) || return 1
-        # A holder of a write lock that commits waits for the applier, which waits for the lock. The server does not
-        # show who holds a lock, so any waiting commit may be that deadlock, unless a dump explains the lock.
+        # A holder of a write lock that commits waits for the applier, which waits for the lock. The server
+        # does not show who holds a lock, so any waiting commit may be that deadlock, unless a dump explains
+        # the lock.
         [[ -z $has_commits ]] || ((since_dump < samples_behind_lock))
     else
-        # FLUSH TABLES WITH READ LOCK or BACKUP STAGE. Writes must not wait for our own backups and transfers.
+        # This may be FLUSH TABLES WITH READ LOCK or BACKUP STAGE. Writes must not wait for our own backups
+        # and transfers.
+        # is_provider_paused reads the log, which may be truncated later.
         [[ -n $desynced && $flow != pausing && $cause != disk-full && ! -e $drain_file ]] &&
             [[ $(noted "$run_dir/gives" -) == - ]] &&
-            { [[ -e $run_dir/locked ]] || is_provider_paused; } # that reads the log, which may be truncated later
+            { [[ -e $run_dir/locked ]] || is_provider_paused; }
     fi
 }
 
-# The queue is kept on the data disk, and a member must be left that can take the writes. The writer can keep its role
-# without the peers. They are queried only every few seconds, since that starts processes on each of them.
-find_exceeded_limit() { # sets limit to its description, or to nothing
+# Sets the caller's `limit` to a description of the limit that is exceeded, or to nothing. The queue is kept
+# on the data disk, and a member must be left that can take the writes. The writer can keep its role without
+# the peers. They are queried only every few seconds, since that starts processes on each of them.
+find_exceeded_limit() {
     limit=""
     if [[ -z $was_writer ]] && ((lock_samples++ % 5 == 0)); then
         survey_peers
@@ -66,18 +72,19 @@ find_exceeded_limit() { # sets limit to its description, or to nothing
     fi
 }
 
-# The server does not show who holds the lock. Closing all sessions costs less than the restart that would follow.
+# The server does not show who holds the lock. Closing all sessions costs less than the restart that would
+# follow.
 kill_lock_holders() { # [REASON]
     record_incident "Closed this member's client sessions ${1:-to unblock the cluster}"
     as_supervisor "$(as_supervisor 'SHOW PROCESSLIST' |
         awk -F '\t' '$2 !~ /^(system user|event_scheduler|galera_swarm_monitor)$/ { print "KILL CONNECTION " $1 ";" }') DO 0"
 }
 
-# ---- flow control -----------------------------------------------------------------------------------------------------------
+# ---- flow control ------------------------------------------------------------------------------------------
 
-# Unlike a global read lock, a table lock does not desync the member, and wsrep_desync would wait behind the blocked
-# appliers. So the limit of the queue is raised instead. Galera ends a pause only when an applier takes a transaction
-# from the queue (gcs_recv in gcs.cpp), which takes one more applier.
+# Unlike a global read lock, a table lock does not desync the member, and wsrep_desync would wait behind the
+# blocked appliers. So the limit of the queue is raised instead. Galera ends a pause only when an applier
+# takes a transaction from the queue (gcs_recv in gcs.cpp), which takes one more applier.
 relax_flow_control() {
     local limit threads
     [[ $cause == stalled-lock && ! -e $run_dir/relaxed ]] || return 0
@@ -89,7 +96,7 @@ relax_flow_control() {
     set_flow_control "$relaxed_flow_limit" "$((threads + 1))" || restore_flow_control
 }
 
-# Called by the poll once the queue is short again. With a long queue, the old limit would pause the cluster.
+# The poll calls this once the queue is short again. With a long queue, the old limit would pause the cluster.
 restore_flow_control() {
     local limit threads
     read -r limit threads <"$run_dir/relaxed" && set_flow_control "$limit" "$threads" && rm -f "$run_dir/relaxed"

@@ -1,19 +1,20 @@
 # shellcheck shell=bash
-# Ends the client sessions that are about to use up the member's memory. At its limit, a server is often not killed: the
-# kernel keeps evicting and rereading its program, and it stays alive but silent. A client that retries then does the
-# same to the next writer.
+# Ends the client sessions that are about to use up the member's memory. At its limit, a server is often not
+# killed: the kernel keeps evicting and rereading its program, and it stays alive but silent. A client that
+# retries then does the same to the next writer.
 #
-# max_session_mem_used cannot do this job. It knows nothing of other sessions or of MEMORY tables, and it also applies
-# to appliers, where a failed statement makes the member inconsistent.
+# max_session_mem_used cannot do this job. It knows nothing of other sessions or of MEMORY tables, and it also
+# applies to appliers, where a failed statement makes the member inconsistent.
 #
-# A session can take a gigabyte a second, so nothing here starts a process until the sessions have been ended. All sizes
-# are in KiB.
+# A session can take a gigabyte a second, so nothing here starts a process until the sessions have been ended.
+# All sizes are in KiB.
 
 : "${cgroup_dir:=/sys/fs/cgroup}"
-readonly memory_short_file=$run_dir/memory_short # not empty while the reserve is in use
-readonly memory_near=$((2 << 20)) # with more to spare, there is time to log in when it is needed
-readonly memory_step=$((8 << 10)) # smaller changes are noise
-# At the priority of 60 busy sessions, the guard would get a sixtieth of the CPU, and they would use up the reserve first.
+readonly memory_short_file=$run_dir/memory_short # This file is not empty while the reserve is in use.
+readonly memory_near=$((2 << 20)) # With more memory to spare, there is time to log in when that is needed.
+readonly memory_step=$((8 << 10)) # Smaller changes are noise.
+# At the priority of 60 busy sessions, the guard would get a sixtieth of the CPU, and they would use up the
+# reserve first.
 readonly guard_nice=-20
 readonly own_accounts="'system user', 'event_scheduler', 'unauthenticated user', 'mysql', 'swarm_monitoring',
     'galera_swarm_agent', 'galera_swarm_monitor', 'galera_swarm_upgrade'"
@@ -29,7 +30,7 @@ guard_memory() {
     local LC_ALL=C result spare reserve size examined=$memory_step milliseconds delay
     local guard_pid="" guard_in guard_out guard_thread="" guard_checked=-5 size_before="" size_peak
     local -A faults_before=()
-    trap '' PIPE # a closed session is reopened
+    trap '' PIPE # A closed session is reopened.
     : >"$memory_short_file"
     set_nice "$guard_nice" "$BASHPID"
     while kill -0 "$server_pid" 2>/dev/null; do
@@ -48,7 +49,7 @@ guard_memory() {
             examined=$spare
         fi
         if ((spare < memory_near)); then track_memory_growth; elif ((spare > 2 * memory_near)); then close_guard_session; fi
-        milliseconds=$((spare >> 11)) # until it could be used up at 2 GiB/s
+        milliseconds=$((spare >> 11)) # That is how long the memory would last at 2 GiB/s.
         milliseconds=$((milliseconds < 25 ? 25 : milliseconds > 999 ? 999 : milliseconds))
         printf -v delay '0.%03d' "$milliseconds"
         pause "$delay"
@@ -56,8 +57,9 @@ guard_memory() {
     close_guard_session
 }
 
-# The kernel or the service galera-swarm-priority may kill the server. The container then stays, to keep the report.
-record_memory_kill() { # after the server has exited
+# The kernel or the service galera-swarm-priority may kill the server. The container then stays, to keep the
+# report. Call this after the server has exited.
+record_memory_kill() {
     [[ $server_status == 137 && -s $memory_short_file && ! -e $run_dir/step_down ]] || return 0
     record_memory_incident memory-killed "The server was killed while memory was short, and restarted"
     : >"$run_dir/step_down"
@@ -70,15 +72,16 @@ record_memory_incident() { # CODE TEXT
     report "$1" "$text"
 }
 
-# Takes the tighter of the machine's memory and the container's limit. The page cache counts as free. The reserve is
-# for the programs' code, for the kernel, and for what a session takes until it has ended.
-read_spare_memory() { # sets spare, which is negative once the reserve is in use, and reserve
+# Takes the tighter of the machine's memory and the container's limit. The page cache counts as free. The
+# reserve is for the programs' code, for the kernel, and for what a session takes until it has ended. This
+# sets reserve, and spare, which is negative once the reserve is in use.
+read_spare_memory() {
     local text limit used in_container
     IFS= read -r -d '' text <"$proc_dir/meminfo"
     [[ $text =~ MemTotal:\ +([0-9]+).*MemAvailable:\ +([0-9]+) ]] || return 1
     reserve=$(((128 << 10) + (BASH_REMATCH[1] < 32 << 20 ? BASH_REMATCH[1] / 32 : 1 << 20)))
     spare=$((BASH_REMATCH[2] - reserve))
-    if [[ -r $proc_dir/spl/kstat/zfs/arcstats ]]; then # MemAvailable omits the cache of ZFS
+    if [[ -r $proc_dir/spl/kstat/zfs/arcstats ]]; then # MemAvailable omits the cache of ZFS.
         IFS= read -r -d '' text <"$proc_dir/spl/kstat/zfs/arcstats"
         [[ ! $text =~ [[:space:]]c_min\ +4\ +([0-9]+).*[[:space:]]size\ +4\ +([0-9]+) ]] ||
             spare=$((spare + (BASH_REMATCH[2] > BASH_REMATCH[1] ? (BASH_REMATCH[2] - BASH_REMATCH[1]) >> 10 : 0)))
@@ -88,15 +91,16 @@ read_spare_memory() { # sets spare, which is negative once the reserve is in use
     ((limit - used - in_container >= spare)) || spare=$((limit - used - in_container)) reserve=$in_container
 }
 
-read_container_memory() { # sets limit and used; 1 if there is no limit
+# Sets the caller's `limit` and `used`. It returns 1 if the container has no limit.
+read_container_memory() {
     local result text
-    if [[ -r $cgroup_dir/memory.max ]]; then # cgroups v2
+    if [[ -r $cgroup_dir/memory.max ]]; then # This is cgroups v2.
         read_note "$cgroup_dir/memory.max"
         [[ $result == [0-9]* ]] || return 1
         IFS= read -r -d '' text <"$cgroup_dir/memory.stat"
         [[ " $text" =~ [[:space:]]anon\ ([0-9]+).*[[:space:]]shmem\ ([0-9]+) ]] || return 1
         limit=$((result >> 10)) used=$(((BASH_REMATCH[1] + BASH_REMATCH[2]) >> 10))
-    else # v1 shows a huge number for no limit
+    else # cgroups v1 shows a huge number if there is no limit.
         [[ -r $cgroup_dir/memory/memory.stat ]] || return 1
         IFS= read -r -d '' text <"$cgroup_dir/memory/memory.stat"
         [[ $text =~ hierarchical_memory_limit\ ([0-9]+).*total_rss\ ([0-9]+).*total_shmem\ ([0-9]+) ]] || return 1
@@ -104,15 +108,16 @@ read_container_memory() { # sets limit and used; 1 if there is no limit
     fi
 }
 
-# ---- who has taken it -------------------------------------------------------------------------------------------------------
+# ---- which sessions use it ---------------------------------------------------------------------------------
 
 readonly free_pool='(SELECT SUM(free_buffers) * @@innodb_page_size DIV 1024 FROM information_schema.innodb_buffer_pool_stats)'
 readonly counted_memory='(SELECT SUM(memory_used) DIV 1024 FROM information_schema.processlist)'
 
-# The server does not count everything for its session: MEMORY tables and the values of expressions are missing. But the
-# kernel counts the page faults of each thread. So growth that neither the buffer pool nor the server's counts explain is
-# divided among the threads by their faults since a baseline. The baseline is renewed when the server has shrunk, and
-# every five seconds unless memory is short. That also keeps the guard's session open.
+# The server does not count everything for its session: MEMORY tables and the values of expressions are
+# missing. But the kernel counts the page faults of each thread. So growth that neither the buffer pool nor
+# the server's counts explain is divided among the threads by their faults since a baseline. The baseline is
+# renewed when the server has shrunk, and every five seconds unless memory is short. That also keeps the
+# guard's session open.
 track_memory_growth() {
     local thread
     local -A faults=()
@@ -120,7 +125,7 @@ track_memory_growth() {
         ((size < size_peak)) || size_peak=$size
         ((SECONDS - guard_checked >= 5)) || return 0
         ((spare >= 0)) || { query_guard_session 'DO 0'; return; }
-    elif [[ -z $guard_pid ]] && ((SECONDS - guard_checked < 5)); then # the login has just failed
+    elif [[ -z $guard_pid ]] && ((SECONDS - guard_checked < 5)); then # The login has just failed.
         return
     fi
     query_guard_session "SET @free_pool = $free_pool, @counted = $counted_memory" && read_server_size || return
@@ -130,23 +135,26 @@ track_memory_growth() {
     size_before=$size size_peak=$size
 }
 
-read_server_size() { # sets size
+# Sets `size`.
+read_server_size() {
     local text=""
     { IFS= read -r -d '' text <"$proc_dir/$server_pid/status"; } 2>/dev/null
     [[ $text =~ RssAnon:[[:space:]]+([0-9]+) ]] && size=${BASH_REMATCH[1]}
 }
 
-read_faults() { # fills the array `faults`, by thread
+# Fills the caller's array `faults` with the page faults of each thread.
+read_faults() {
     local file line
     for file in "$proc_dir/$server_pid"/task/*/stat; do
         { IFS= read -r line <"$file"; } 2>/dev/null || continue
-        # shellcheck disable=SC2086 # the fields after the thread's name, which may contain spaces
+        # shellcheck disable=SC2086 # This splits the fields after the thread's name, which may contain spaces.
         set -- ${line##*) }
         faults[${line%% *}]=$8
     done
 }
 
-read_growth_by_thread() { # sets result to an SQL expression for a row of the process list
+# Returns an SQL expression for the growth that a row of the process list has caused.
+read_growth_by_thread() {
     local thread total=0 share
     local -A faults=()
     result=0
@@ -164,16 +172,17 @@ read_growth_by_thread() { # sets result to an SQL expression for a row of the pr
     result="LEAST($result ELSE 0 END, $((size - size_before)) - counted_growth) - pool_growth"
 }
 
-# ---- ending sessions --------------------------------------------------------------------------------------------------------
+# ---- ending sessions ---------------------------------------------------------------------------------------
 
-# Ends the largest sessions, until half of what clients hold is free, and at least the reserve twice. Once a quarter of
-# the reserve is gone, the others would soon take the rest, so they are ended too. It spares:
+# Ends the largest sessions, until half of what clients hold is free, and at least the reserve twice. Once a
+# quarter of the reserve is gone, the others would soon take the rest, so they are ended too. It spares:
 # - all sessions, if together they hold too little to matter, as when another program has taken the memory;
 # - a session with less than 1 MiB, or less than a quarter of the largest;
 # - our own accounts, and the sessions that send the binary log to replicas;
 # - a replicated schema change, which the server refuses to kill (error 1095).
-# For two seconds, the memory of sessions that were just ended counts as free. A longer rollback must not protect others.
-kill_largest_sessions() { # 1 if the server did not answer
+# For two seconds, the memory of sessions that were just ended counts as free. A longer rollback must not
+# protect others. The function returns 1 if the server did not answer.
+kill_largest_sessions() {
     local result
     read_growth_by_thread
     query_guard_session "BEGIN NOT ATOMIC
@@ -201,17 +210,18 @@ kill_largest_sessions() { # 1 if the server did not answer
         END FOR;
     END" || return 1
     [[ $result == *$'ended\t'* ]] || return 0
-    size_before="" # the server reuses their threads
+    size_before="" # The server reuses their threads.
     record_killed_sessions <<<"$result"
 }
 
-# Names the account that held most, for `status` and for the alert SessionsEndedForMemory.
-record_killed_sessions() { # (ended SIZE ACCOUNT on stdin)
+# Names the account that held most, for `status` and for the alert SessionsEndedForMemory. Each line on stdin
+# is "ended SIZE ACCOUNT".
+record_killed_sessions() {
     local tag size account largest="" text
     local -A held=() count=()
     while IFS=$'\t' read -r tag size account; do
         [[ $tag == ended ]] || continue
-        account=:$account # the anonymous account has an empty name
+        account=:$account # The anonymous account has an empty name.
         held[$account]=$((${held[$account]:-0} + size)) count[$account]=$((${count[$account]:-0} + 1))
         [[ -n $largest && ${held[$largest]} -ge ${held[$account]} ]] || largest=$account
     done
@@ -222,10 +232,11 @@ record_killed_sessions() { # (ended SIZE ACCOUNT on stdin)
     record_memory_incident memory-short "$text"
 }
 
-# ---- the guard's own session ------------------------------------------------------------------------------------------------
+# ---- the guard's own session -------------------------------------------------------------------------------
 
-# The session stays open, because a login takes too long, and the server may be full of clients by then.
-query_guard_session() { # STATEMENT; sets result to its output
+# Sets result to the statement's output. The session stays open, because a login takes too long, and the
+# server may be full of clients by then.
+query_guard_session() { # STATEMENT
     local line
     guard_checked=$SECONDS
     [[ -n $guard_pid ]] || open_guard_session || { result="" && return 1; }
@@ -255,13 +266,13 @@ open_guard_session() {
 }
 
 close_guard_session() {
-    size_before="" # the session had a part of the baseline
+    size_before="" # The session held a part of the baseline.
     [[ -n $guard_pid ]] || return 0
-    set_nice 0 "$guard_thread" # the server keeps the thread for other clients
+    set_nice 0 "$guard_thread" # The server keeps the thread for other clients.
     kill -KILL "$guard_pid" 2>/dev/null
     exec {guard_in}>&- {guard_out}<&-
     guard_pid="" guard_thread=""
 }
 
-# Needs CAP_SYS_NICE. Without it the guard still works, but many busy sessions can outrun it.
+# This needs CAP_SYS_NICE. Without it the guard still works, but many busy sessions can outrun it.
 set_nice() { [[ -z $2 ]] || renice "$1" -p "$2" >/dev/null 2>&1 || :; } # VALUE THREAD

@@ -1,14 +1,17 @@
 # shellcheck shell=bash
-# Split brain: two Primary components with one cluster UUID. Galera prevents a minority from becoming Primary, but the
-# operator may promote one while the majority is unreachable, or frozen and Primary again when it resumes. The two
-# components no longer look for each other, so they would diverge forever.
+# This file detects a split brain: two Primary components with one cluster UUID. Galera prevents a minority
+# from becoming Primary, but the operator may promote one while the majority is unreachable, or frozen and
+# Primary again when it resumes. The two components no longer look for each other, so they would diverge
+# forever.
 #
-# The lineage shows which side the operator promoted. The other side stops its servers, and its members decide again:
-# a member parks if it holds a transaction that the promoted side lacks, and joins otherwise.
+# The lineage shows which side the operator promoted. The other side stops its servers, and its members decide
+# again: a member parks if it holds a transaction that the promoted side lacks, and joins otherwise.
 
-# Queries no peer while all are in the view. Acts only on two equal results in a row, since a view may be changing.
+# This queries no peer while all are in the view. It acts only on two equal results in a row, since a view may
+# be changing.
 check_split_brain() { # PHASE
-    local before=$split outcome names peer_timeout=$((4 + extra_seconds)) # reset, so that a dead peer cannot stall the loop
+    # The timeout is reset, so that a dead peer cannot stall the loop.
+    local before=$split outcome names peer_timeout=$((4 + extra_seconds))
     split=""
     [[ $1 == primary ]] && is_peer_search_due && has_peer_outside_view || return 0
     split=$(query_all_peers | election_table 0 | classify_split)
@@ -24,8 +27,8 @@ check_split_brain() { # PHASE
     stop_for_election
 }
 
-# Looking for peers starts processes. A member that has seen a larger view misses a peer, and looks every time. Others
-# look every fifth time while they find none, in case their server started after the partition.
+# Looking for peers starts processes. A member that has seen a larger view misses a peer, and looks every
+# time. Others look every fifth time while they find none, in case their server started after the partition.
 is_peer_search_due() {
     local result commas
     read_note "$run_dir/view_now"
@@ -37,7 +40,8 @@ is_peer_search_due() {
     return 1
 }
 
-has_peer_outside_view() { # is there a peer outside this server's view?
+# Returns 0 if there is a peer outside this server's view.
+has_peer_outside_view() {
     local result address
     local -a unresolved=()
     read_note "$run_dir/view_now"
@@ -53,15 +57,18 @@ has_peer_outside_view() { # is there a peer outside this server's view?
     return 1
 }
 
-# Pure, like decide. WORD is behind (this component was left behind), ahead (the other was) or torn (unknown).
-classify_split() { # (the table on stdin) -> WORD REASON, or nothing
+# Reads the election table on stdin and, like decide, has no side effects. If it finds a second Primary
+# component, it prints one word and the reason. The word is behind if this component was left behind, ahead if
+# the other was, and torn if that is unknown.
+classify_split() {
     local LC_ALL=C
     local self="" absent="" waited="" member fork_seqno outcome=""
     local -A known=() epoch_of=() conflict=() field=()
     _parse_table && [[ -n ${known[$self]-} && ${field[$self.phase]} == primary ]] || return 0
     local -a others=("${!known[@]}")
     _sort others
-    # Use the most complete lineage in the view, since this member may not have learnt of its own side's promotion.
+    # Use the most complete lineage in the view, since this member may not have learnt of its own side's
+    # promotion.
     for member in "${others[@]}"; do
         [[ ${field[$member.phase]} == primary && ${field[$member.uuid]} == "${field[$self.uuid]}" ]] || continue
         _in_list "$member" "${field[$self.view]}" || continue

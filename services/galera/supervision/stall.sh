@@ -1,37 +1,47 @@
 # shellcheck shell=bash
-# A server that stops applying stays Synced: Galera has no timeout for an applier. Its readers get old rows, and once its
-# receive queue is full, flow control pauses every write in the cluster. A full disk does that (the binary log waits for space
-# inside the commit order), and so do a disk that hangs and a client's lock, which locks.sh tolerates where it can.
+# A server that stops applying stays Synced: Galera has no timeout for an applier. Its readers get old rows,
+# and once its receive queue is full, flow control pauses every write in the cluster. A full disk does that
+# (the binary log waits for space inside the commit order), and so do a disk that hangs and a client's lock,
+# which locks.sh tolerates where it can.
 #
-# A member is stalled when its position stands still, a peer is ahead of it, and nothing works on the next transaction. The
-# last condition (activity.sh) spares a long ALTER, a large transaction, a starved CPU and a slow disk, however long they take.
+# A member is stalled when its position does not advance, a peer is ahead of it, and nothing works on the next
+# transaction. The last condition (activity.sh) spares a long ALTER, a large transaction, a starved CPU and a
+# slow disk, however long they take.
 #
-# $run_dir/progress  MICROSECONDS POSITION FLOW BACKLOG   from each poll; FLOW: free | paused (by another) | pausing | mute
-# $run_dir/stalled   STATUS CAUSE                 STATUS: the best HTTP status that port 9200 may return
-# $run_dir/in_step   the backlog value at which nothing was waiting to be applied
+# These files are in run_dir:
+#   progress   MICROSECONDS POSITION FLOW BACKLOG of the last poll
+#              FLOW is free, paused (by another member), pausing (the others) or mute (the server does not answer)
+#   stalled    STATUS CAUSE, where STATUS is the best HTTP status that port 9200 may return
+#   in_step    the backlog value at which nothing was waiting to be applied
 
 . "${BASH_SOURCE[0]%/*}/locks.sh"
 
 : "${stall_interval:=0.6}"
-# Thresholds in consecutive idle samples. They are counted, not timed, so that a busy or frozen machine stretches
-# them.
+# These thresholds are in consecutive idle samples. They are counted, not timed, so that a busy or frozen
+# machine stretches them.
 readonly samples_to_leave_pool=$((2 + ${GALERA_EXTRA_STALL_SAMPLES:-0}))
 readonly samples_to_end_sessions=$((samples_to_leave_pool + 3)) samples_to_restart=$((samples_to_leave_pool + 5))
-# Grace for a member that pauses no peer; longer if its applier waits for a lock, which may soon be released.
+# A member that pauses no peer gets a grace period. It is longer if its applier waits for a lock, which may
+# soon be released.
 readonly samples_while_harmless=25 samples_behind_lock=90
 
-# ---- at each poll; starts no process while transactions are applied or none arrive ------------------------------------------
+# ---- at each poll ------------------------------------------
 
-record_progress() { # removes its values from the array `is`; keeps position and suspected for the next call
+# Records the server's position, and starts examine_stall if it has not advanced. It starts no process while
+# transactions are applied or none arrive. It removes the values that it uses from server_vars, and keeps
+# `position` and `suspected` for the next call (poll.sh).
+record_progress() {
     local result before=${position:--} flow=free backlog=- was_suspected=${suspected-}
     position=$before
     if [[ ${server_vars[wsrep_last_committed]-} =~ ^[0-9]+$ ]]; then
         position=${server_vars[wsrep_last_committed]}
-        # Grows with each transaction that is not applied, but also with a few messages that are no transactions.
+        # The backlog grows with each transaction that is not applied, but also with a few messages that are
+        # no transactions.
         backlog=$((${server_vars[wsrep_received]:-0} + ${server_vars[wsrep_replicated]:-0} + ${server_vars[wsrep_local_recv_queue]:-0} - position))
         [[ ${server_vars[wsrep_flow_control_active]-} != true ]] || flow=paused
         [[ ${server_vars[wsrep_flow_control_requested]-} != true ]] || flow=pausing
-    elif ((${#server_vars[@]} == 0)) || [[ "${!server_vars[*]}" == 'ERROR 1040'* ]]; then # no answer, or no free connection
+    elif ((${#server_vars[@]} == 0)) || [[ "${!server_vars[*]}" == 'ERROR 1040'* ]]; then
+        # The server did not answer, or has no free connection.
         flow=mute
     else
         return 0
@@ -53,18 +63,21 @@ record_progress() { # removes its values from the array `is`; keeps position and
     examiner_pid=$!
 }
 
-# Galera counts a transaction only once it is in the gcache, so a member that cannot store it shows no backlog.
+# Galera counts a transaction only once it is in the gcache, so a member that cannot store it shows no
+# backlog.
 reset_backlog_if_full() { ! is_out_of_space || rm -f "$run_dir/in_step"; }
 
-# ---- only while the position stands still -----------------------------------------------------------------------------------
+# ---- only while the position does not advance --------------------------------------------------------------
 
-# Samples the server for as long as its position, the seqno of its last commit (wsrep_last_committed), stands still.
-# The functions below and those in activity.sh share its locals:
-#   position   the seqno when this examination began; it does not change
-#   at         the seqno of the latest health poll; read_progress (peers/exchange.sh) sets it, with flow and backlog
-#   now        the seqno of the latest sample, not a time; find_threads (activity.sh) sets it
-#   desynced   not empty while the server is Donor/Desynced; find_threads sets it too
-# The argument `now` of take_lock is unrelated: it means "do not wait".
+# Samples the server for as long as its position, the seqno of its last commit (wsrep_last_committed), does
+# not advance. The functions below and those in activity.sh and locks.sh share its locals. find_threads,
+# survey_peers and locks.sh describe the ones that they set. The others are:
+#   position       the seqno when this examination began; it does not change
+#   polled_seqno   the seqno of the latest health poll; read_progress sets it, with flow and backlog
+#   idle           the consecutive samples in which nothing worked on a transaction
+#   status         what record_stall last wrote to the file `stalled`
+#   disk_before    the disk's counters at the last sample (is_disk_active)
+#   cpu_time_of, switches_of, was_runnable   each thread's counters at the last sample (is_thread_active)
 examine_stall() { # POSITION
     local lock polled_seqno flow backlog idle=0 cause="" status="" disk_before="" threads="" position=$1 sampled_seqno=$1 desynced=""
     local ahead="" applying=0 paused=0 leaving=0 responding=0 peers=0
@@ -74,13 +87,14 @@ examine_stall() { # POSITION
     local -A cpu_time_of=() switches_of=() was_runnable=()
     exec {lock}>"$run_dir/stall.lock" && take_lock "$lock" now && is_position_unchanged || return 0
     [[ $flow != mute ]] || pauses_all_others || { pause 1 && return; }
-    sample_activity # the baseline for the next sample
+    sample_activity # This is the baseline for the next sample.
     relax_flow_control
     while pause "$stall_interval" && is_position_unchanged; do
         sample_activity
         case $? in
         0) idle=0 ;;
-        1) if [[ $flow == mute ]]; then ((idle += 2)); else ((++idle)); fi ;; # the timeout already took seconds
+        # A sample of a mute server counts twice, since its timeout has already taken seconds.
+        1) if [[ $flow == mute ]]; then ((idle += 2)); else ((++idle)); fi ;;
         *) continue ;;
         esac
         is_position_unchanged || break
@@ -89,13 +103,13 @@ examine_stall() { # POSITION
             handle_stall || break
         else
             clear_stall
-            [[ $flow != mute ]] || break # its position is unknown, so nothing else would end the loop
+            [[ $flow != mute ]] || break # Its position is unknown, so nothing else would end the loop.
         fi
     done
     clear_stall
 }
 
-# The latest poll must be less than 6 s old, and neither it (at) nor the latest sample (now) may show another seqno.
+# The latest poll must be less than 6 s old, and neither it nor the latest sample may show another seqno.
 is_position_unchanged() { read_progress 6000000 && [[ $polled_seqno == "$position" && $sampled_seqno == "$position" ]] && is_in_primary_component; }
 
 is_in_primary_component() {
@@ -104,8 +118,10 @@ is_in_primary_component() {
     [[ $result == primary || ($result == joining && -e $run_dir/was_primary) ]]
 }
 
-handle_stall() { # 1 when there is nothing more to examine
-    local was_behind=$ahead # known before this sample read the position; a peer queried later may just be faster
+# Acts on an idle sample. It returns 1 when there is nothing more to examine.
+handle_stall() {
+    # Only a peer that was ahead before this sample counts. A peer queried later may just be faster.
+    local was_behind=$ahead
     if [[ $flow == mute ]]; then
         pauses_all_others && unblock_cluster
         return
@@ -117,10 +133,11 @@ handle_stall() { # 1 when there is nothing more to examine
     fi
     ((idle >= samples_to_leave_pool)) || return 0
     if [[ -z $was_behind ]]; then
-        [[ $cause != disk-full ]] || record_stall 200 # its rows are as recent as any peer's
+        [[ $cause != disk-full ]] || record_stall 200 # Its rows are as recent as any peer's.
     elif tolerate_lock; then
         return 0
-    elif [[ -n $desynced && $flow != pausing ]]; then # backup or SST: it pauses no peer, so sessions stay
+    elif [[ -n $desynced && $flow != pausing ]]; then
+        # This is a backup or an SST. It pauses no peer, so the sessions stay.
         [[ $cause == disk-full ]] || cause=paused
         record_stall 404
     else
@@ -128,16 +145,17 @@ handle_stall() { # 1 when there is nothing more to examine
     fi
 }
 
-# An unresponsive server has no known position. If all peers are paused and none requests the pause, this server must
-# be the cause. Otherwise it is left alone: a server that is merely full needs its one spare connection for an
-# administrator.
+# An unresponsive server has no known position. If all peers are paused and none requests the pause, this
+# server must be the cause. Otherwise it is left alone: a server that is merely full needs its one spare
+# connection for an administrator.
 pauses_all_others() {
     survey_peers
     ((peers && paused == peers))
 }
 
-# Escalates step by step, and only as far as the peers need. Only a full disk is certain from the start.
-unblock_cluster() { # 1 when the server was killed
+# Escalates step by step, and only as far as the peers need. Only a full disk is certain from the start. It
+# returns 1 when it has killed the server.
+unblock_cluster() {
     local grace=$samples_while_harmless
     [[ $cause != stalled-lock ]] || grace=$samples_behind_lock
     [[ $flow != @(pausing|mute) ]] || grace=0
@@ -149,7 +167,14 @@ unblock_cluster() { # 1 when the server was killed
     fi
 }
 
-survey_peers() { # sets the counts peers, heard, able (not stalled), paused and leaving, and ahead to a peer's name
+# Queries the other Primary members of the view, and sets these locals of examine_stall:
+#   peers        the number of other members in the view
+#   responding   how many of them answered
+#   applying     how many of those are not stalled
+#   paused       how many are paused by flow control
+#   leaving      how many are about to restart because of a stall
+#   ahead        the name of one whose position is higher than ours, or nothing
+survey_peers() {
     local result line answers view_uuid view_seqno view_members peer_timeout=$((2 + extra_seconds))
     answers=$(query_all_peers | sharing_our_view | grep -F ' phase=primary ')
     read_newest_view <<<"$answers"
@@ -169,8 +194,9 @@ survey_peers() { # sets the counts peers, heard, able (not stalled), paused and 
     done <<<"$answers"
 }
 
-# Views are applied in order with transactions, so a stalled member learns only from its peers that another has left.
-read_newest_view() { # (answers on stdin); sets view_seqno and view_members
+# Views are applied in order with transactions, so a stalled member learns only from its peers that another
+# has left. This sets view_seqno and view_members from their answers on stdin.
+read_newest_view() {
     local result line
     read_view
     while IFS= read -r line; do
@@ -182,7 +208,7 @@ read_newest_view() { # (answers on stdin); sets view_seqno and view_members
     done
 }
 
-# ---- remedies ---------------------------------------------------------------------------------------------------------------
+# ---- remedies ----------------------------------------------------------------------------------------------
 
 stall_text() {
     case $cause in
@@ -211,7 +237,7 @@ clear_stall() {
     report applying "This member applies transactions again"
 }
 
-# Kept for `status`, since the member may have recovered before anybody checks.
+# Records an incident for `status`, since the member may have recovered before anybody checks.
 record_incident() { # WHAT_IS_DONE
     local text
     TZ=UTC printf -v text '%(%F %T)T UTC: %s. It had stopped applying transactions because %s' -1 "$1" "$(stall_text)"
@@ -219,13 +245,14 @@ record_incident() { # WHAT_IS_DONE
     set_reason "$cause" "$text"
 }
 
-# A server stuck inside the commit order cannot shut down, so it is killed; its commits are in the redo log, and IST
-# brings the rest. That counts as a crash, so either the others have quorum without it, or it first gives up its
-# weight. If all members are stalled, they stay, since they can still serve reads.
+# A server stuck inside the commit order cannot shut down, so it is killed; its commits are in the redo log,
+# and IST brings the rest. That counts as a crash, so either the others have quorum without it, or it first
+# gives up its weight. If all members are stalled, they stay, since they can still serve reads.
 #
-# Members leave one at a time, since Galera loses quorum if a weight changes while a member fails. Each announces its
-# intent before it queries its peers, so of any two, at least one sees the other and retries later.
-restart_stalled_server() { # 1 if it stays
+# Members leave one at a time, since Galera loses quorum if a weight changes while a member fails. Each
+# announces its intent before it queries its peers, so of any two, at least one sees the other and retries
+# later. The function returns 1 if this member stays.
+restart_stalled_server() {
     local result
     : >"$run_dir/left_stalled"
     survey_peers
@@ -244,14 +271,15 @@ restart_stalled_server() { # 1 if it stays
 give_up_weight() {
     ((responding == peers)) || return 1
     set_weight 0 && return
-    set_weight 1 # the change may yet take effect
+    set_weight 1 # The first change may yet take effect.
     return 1
 }
 
 set_weight() { set_provider_option pc.weight "$1"; } # NUMBER
 
-# With the plugin wsrep_provider loaded, each option of Galera is a variable of its own.
-set_provider_option() { # NAME VALUE [STATEMENT to run afterwards]
+# Sets one of Galera's options, and then runs STATEMENT. With the plugin wsrep_provider loaded, each option of
+# Galera is a variable of its own.
+set_provider_option() { # NAME VALUE [STATEMENT]
     local client login=$run_dir/provider.cnf assignment failed=1
     client=$(program mariadb mysql) && client_config "$login" root "$secrets_dir/galera_root_password" || return 1
     for assignment in "wsrep_provider_options = '$1=$2'" "wsrep_provider_${1//./_} = $2"; do
@@ -261,10 +289,10 @@ set_provider_option() { # NAME VALUE [STATEMENT to run afterwards]
     return "$failed"
 }
 
-# ---- rejoining --------------------------------------------------------------------------------------------------------------
+# ---- rejoining ---------------------------------------------------------------------------------------------
 
-# A member that stalls after every join pauses the cluster each time. So from the second stall within ten minutes, it
-# backs off before it joins: 30 s, doubling up to 8 minutes.
+# A member that stalls after every join pauses the cluster each time. So from the second stall within ten
+# minutes, it backs off before it joins: 30 s, doubling up to 8 minutes.
 count_stall() {
     rm -f "$run_dir"/{progress,in_step,locked,relaxed}
     [[ -e $run_dir/left_stalled ]] || return 0
@@ -274,8 +302,9 @@ count_stall() {
     ((++stalls))
 }
 
-# A waiting member still votes. A full disk does not delay a member that needs an SST, which deletes the old data.
-may_join() { # else sets verdict
+# Returns 1 and sets verdict and action if the member must wait before it joins. A waiting member still votes.
+# A full disk does not delay a member that needs an SST, which deletes the old data.
+may_join() {
     local room=""
     [[ $data != position || -n $(verdict_field discard) ]] || room=$(room_left)
     if [[ -n $room ]]; then

@@ -1,28 +1,31 @@
 # shellcheck shell=bash
-# A member that loses Galera's inconsistency vote leaves the cluster, and an SST overwrites its data. That data may hold changes
-# that were acknowledged and that no other member has, so the event is recorded and the data is moved aside first.
-# So is other data that is not shown to be contained in the cluster's.
+# A member that loses Galera's inconsistency vote leaves the cluster, and an SST overwrites its data. That
+# data may hold changes that were acknowledged and that no other member has, so the event is recorded and the
+# data is moved aside first. So is other data that is not shown to be contained in the cluster's.
 #
 # $keep_dir/voted-out/TIME/ holds:
-#   event         POSITION, VOTES and STATEMENT, with tabs between them ("-" without a vote); missing after `galera-swarm resync`
+#   event         POSITION, VOTES and STATEMENT, with tabs between them ("-" without a vote); it is missing
+#                 after `galera-swarm resync`
 #   pending       until the data has been dealt with
 #   data/         the old data directory; or `not-kept`, with the reason
 #   acknowledged  by the operator
 
 readonly voted_out_dir=$keep_dir/voted-out resync_file=$keep_dir/operator/resync
-# The donor that a resync named. It stays until this member is Primary: after a failed SST, another donor
-# would deliver the very data that the operator has rejected.
+# This file holds the donor that a resync named. It stays until this member is Primary: after a failed SST,
+# another donor would deliver the very data that the operator has rejected.
 readonly donor_file=$keep_dir/operator/donor
 
-is_inconsistency_logged() { # the messages of replicator_smm.cpp, and of wsrep-lib for a failed commit
+# Searches the log for the messages of replicator_smm.cpp, and for that of wsrep-lib after a failed commit.
+is_inconsistency_logged() {
     local verdicts='(Inconsistency detected|Vote 0 .* is inconsistent|Failed to (vote on|apply write set)|Got negative vote|Node consistency compromi|[^ ]* ?Reversing history)'
-    local time_and_thread='[0-9][-0-9:.TZ+ ]*' # the log also quotes statements, which can span lines
+    local time_and_thread='[0-9][-0-9:.TZ+ ]*' # The log also quotes statements, which can span lines.
     grep -qsaE "^$time_and_thread\[ERROR\][^:]*[]:] $verdicts" "$log_file" || died_before_verdict
 }
 
-# The server stores the position of a transaction that it failed to apply, and then waits for the vote. A kill or crash in
-# between leaves no verdict, so the failure counts as a lost vote. The message is from wsrep_applier.cc.
-# If the log is lost with the container, recover_state looks for the failed write set instead.
+# The server stores the position of a transaction that it failed to apply, and then waits for the vote. A kill
+# or crash in between leaves no verdict, so the failure counts as a lost vote. The message is from
+# wsrep_applier.cc. If the log is lost with the container, recover_state looks for the failed write set
+# instead.
 died_before_verdict() {
     local position=""
     { read -r _ position _ <"$run_dir/died_at"; } 2>/dev/null
@@ -31,24 +34,27 @@ died_before_verdict() {
         END { exit !found }' "$log_file"
 }
 
-save_last_poll() { # EXIT_STATUS of the server
+# Keeps the last polled position if the server has failed.
+save_last_poll() { # EXIT_STATUS
     (($1 == 0)) || [[ ! -e $run_dir/progress ]] || mv -f "$run_dir/progress" "$run_dir/died_at"
 }
 
-# The server's log is lost with the container, so its verdict is saved at once. The data's position has passed the
-# transaction that failed, so an IST would silently leave it out. Galera guards against that with a zero UUID in
-# grastate.dat, but only warns if it cannot write one, as on a full btrfs (saved_state.cpp).
+# The server's log is lost with the container, so its verdict is saved at once. The data's position has passed
+# the transaction that failed, so an IST would silently leave it out. Galera guards against that with a zero
+# UUID in grastate.dat, but only warns if it cannot write one, as on a full btrfs (saved_state.cpp).
 mark_inconsistent() {
     if ! is_inconsistency_logged || [[ $(noted "$mark_file") == inconsistent ]]; then
         return 0
     fi
     if ! note_durably "$mark_file" inconsistent; then
-        # This needs no space, and forces an SST even if the container ends. Until then, find_state reads the log.
+        # This needs no space, and forces an SST even if the container ends. Until then, find_state reads the
+        # log.
         rm -f "$data_dir/grastate.dat" && sync "$data_dir"
     fi
 }
 
-record_lost_vote() { # if the server's log says that it has lost one
+# Records an event if the server's log says that it has lost an inconsistency vote.
+record_lost_vote() {
     local position votes statement
     mark_inconsistent
     position=$(grep -aE '\[ERROR\].*(is inconsistent with group|Inconsistent by consensus|Could not reach consensus)' "$log_file" |
@@ -67,7 +73,8 @@ record_event() { # POSITION [VOTES STATEMENT]
     note_durably "$record_dir/event" "$1"$'\t'"${2:--}"$'\t'"${3:--}" && note_durably "$record_dir/pending" yes
 }
 
-is_pending() { # ENTRY: does a record whose data has not been dealt with have it?
+# Returns 0 if a record whose data has not been dealt with has that entry.
+is_pending() { # ENTRY
     local pending
     for pending in "$voted_out_dir"/*/pending; do
         [[ ! -e ${pending%/*}/$1 ]] || return 0
@@ -75,8 +82,9 @@ is_pending() { # ENTRY: does a record whose data has not been dealt with have it
     return 1
 }
 
-# Sets unproven if this member's data may hold writes that the cluster lacks, and the operator has not discarded it.
-may_overwrite() { # otherwise sets verdict
+# Sets must_keep_data if this member's data may hold writes that the cluster lacks, and the operator has not
+# discarded it. If there is no room to keep that data, it sets verdict and returns 1.
+may_overwrite() {
     must_keep_data=""
     [[ ($data == lost || $flaw == inconsistent) && $(noted "$keep_dir/operator/discard") != unusable ]] || return 0
     must_keep_data=yes
@@ -97,7 +105,8 @@ record_data_to_keep() {
     mkdir -p "${pending%/*}/data" && sync "${pending%/*}"
 }
 
-votes_on() { # POSITION (a server's log on stdin) -> galera-1: success, galera-2: error 1146
+# Prints the votes from the server's log on stdin, such as "galera-1: success, galera-2: error 1146".
+votes_on() { # POSITION
     # This member's own success is not logged as a vote if the others had already decided.
     sed -nE -e "s/.*Vote 0 \(success\) on $1 .*/$GALERA_MEMBER Success/p" \
         -e "s/.*Member [0-9]+\(([A-Za-z0-9._-]+)\) (initiates|responds to) vote on $1,[0-9a-f]+:/\1 /p" | LC_ALL=C awk '{
@@ -106,8 +115,10 @@ votes_on() { # POSITION (a server's log on stdin) -> galera-1: success, galera-2
         print $1 ": " ($2 == "Success" ? "success" : "error" codes) }' | LC_ALL=C sort -u | paste -sd, | sed 's/,/, /g'
 }
 
-# Galera would abort a joiner whose only donor is not in the component, after the data has been moved aside.
-has_wanted_donor() { # sets wanted_donor, which is empty if any member may donate; otherwise sets verdict
+# Sets wanted_donor, which is empty if any member may donate. If that donor is not Primary, it sets verdict
+# and returns 1. Galera would abort a joiner whose only donor is not in the component, after the data has been
+# moved aside.
+has_wanted_donor() {
     wanted_donor=$(noted "$resync_file")
     [[ -e $resync_file ]] || wanted_donor=$(noted "$donor_file")
     [[ -n $wanted_donor ]] || return 0
@@ -118,14 +129,16 @@ has_wanted_donor() { # sets wanted_donor, which is empty if any member may donat
     return 1
 }
 
-# Called only when joining a Primary component, so that a resync never discards the only copy.
-take_resync_request() { # 1 if there is none
+# Starts a requested resync, or returns 1 if there is none. This is called only when joining a Primary
+# component, so that a resync never discards the only copy.
+take_resync_request() {
     local record_dir=$voted_out_dir/$EPOCHSECONDS
     [[ -e $resync_file ]] && note_durably "$donor_file" "$(noted "$resync_file")" &&
         mkdir -p "$record_dir" && mv -f "$resync_file" "$record_dir/pending"
 }
 
-# Runs before an SST, once the data is marked as discarded, so that an interrupted move resumes at the next start.
+# Runs before an SST, once the data is marked as discarded, so that an interrupted move resumes at the next
+# start.
 move_data_aside() {
     local pending record_dir
     for pending in "$voted_out_dir"/*/pending; do
@@ -141,14 +154,15 @@ move_data_aside() {
     done
 }
 
-find_old_data() { # ACTION of find...
+# Runs find on the entries of the data directory that belong to the data.
+find_old_data() { # FIND_ACTION...
     find "$data_dir" -mindepth 1 -maxdepth 1 ! -name .galera-swarm ! -name lost+found ! -name grastate.dat ! -name galera.cache \
         ! -name '*.pem' ! -path "$mark_file" "$@"
 }
 
-# After the SST, a tenth of the volume (the disk alert's threshold) or the size of the data must be free, whichever is
-# less. Binary and relay logs (NAME.000001) and query logs do not count: moving them takes no space, and an
-# SST brings at most one freshly rotated binary log.
+# After the SST, a tenth of the volume (the disk alert's threshold) or the size of the data must be free,
+# whichever is less. Binary and relay logs (NAME.000001) and query logs do not count: moving them takes no
+# space, and an SST brings at most one freshly rotated binary log.
 has_room_for_copy() {
     local kilobytes
     local -a is_log=(-type f -regex '.*\.\([0-9]+\|log\)' ! -name 'aria_log.*')

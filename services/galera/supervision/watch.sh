@@ -1,12 +1,21 @@
 # shellcheck shell=bash
-# Supervises a running server: completes the initial bootstrap, reports SST progress, truncates the log and restarts
-# an unresponsive server. Stops the server for an election if quorum cannot return, or if the component that it is
-# joining is no longer Primary.
+# Supervises a running server: completes the initial bootstrap, reports SST progress, truncates the log and
+# restarts an unresponsive server. It stops the server for an election if quorum cannot return, or if the
+# component that it is joining is no longer Primary.
 
 readonly log_limit=$((8 * 1024 * 1024)) no_quorum_delay=2 reconnect_timeout=60 broken_component_timeout=5
-: "${unresponsive_timeout:=60}" # seconds
+: "${unresponsive_timeout:=60}" # These timeouts are in seconds.
 
-watch_server() { # runs in the background until it is killed
+# Runs in the background until it is killed. The functions that it calls keep their state in its locals:
+#   tick                                 the number of turns, which are about a second apart
+#   unresponsive_since                   when the server stopped answering SQL (check_unresponsive)
+#   failed_checks, no_primary_since      how often and since when no member was Primary (check_join_abandoned)
+#   exchange, exchange_since             the log line that began a state exchange, and when (check_state_exchange)
+#   lineage_view, lineage_queries_left   the view in which sync_lineage queries peers, and how many more times
+#   lineage_seqno                        the last view in which all members answered it
+#   split, split_reported                the last result of check_split_brain, and when it was reported
+#   stuck_since, aborted_since           see check_stuck_donor and check_aborted_transfer in donor.sh
+watch_server() {
     local result current_phase before="" nonprimary_since=0 unresponsive_since=0 tick=0 failed_checks=0 no_primary_since=0 aborted_since=0
     local lineage_view="" lineage_queries_left=0 stuck_since=0 lineage_seqno=-1 split="" split_reported="" exchange="" exchange_since=0
     watch_donor_transfers &
@@ -32,7 +41,8 @@ watch_server() { # runs in the background until it is killed
         ((tick % 5)) || check_unresponsive "$current_phase"
         ((tick % 5)) || [[ $current_phase != @(primary|nonprimary) ]] || renew_certificates
         ((tick % 5)) || [[ $current_phase != primary ]] || apply_tls_requirement
-        ((tick % 5)) || { mark_inconsistent; trim_log; } # on a full disk, a server is slow to leave after a lost vote
+        # On a full disk, a server is slow to leave after a lost vote.
+        ((tick % 5)) || { mark_inconsistent; trim_log; }
         ((tick % 5)) || reset_backlog_if_full
         ((tick % 10)) || { [[ $current_phase != joining ]] || report_sst_progress; }
         ((tick % 30)) || report_low_disk
@@ -59,8 +69,9 @@ on_phase_change() { # PHASE
     esac
 }
 
-# A member that is Primary in a view without this member is in another component, which may have been promoted.
-sharing_our_view() { # (answers on stdin) -> the answers whose view includes this member
+# Prints the answers on stdin whose view includes this member. A member that is Primary in a view without this
+# member is in another component, which may have been promoted.
+sharing_our_view() {
     local result line
     while IFS= read -r line; do
         read_field "$line" view
@@ -68,12 +79,13 @@ sharing_our_view() { # (answers on stdin) -> the answers whose view includes thi
     done
 }
 
-# Updates the lineage in each new Primary view: the operator may have promoted this component through another member,
-# which recorded the point. Queries a few times, then every 30 ticks, until all members of this exact view have
-# answered; taught is the seqno of the last such view.
+# Updates the lineage in each new Primary view: the operator may have promoted this component through another
+# member, which recorded the point. It queries a few times, then every 30 ticks, until all members of this
+# exact view have answered. lineage_seqno is the seqno of the last such view.
 #
-# A member that a promotion left behind, and that then lost quorum, may be merged into the promoted component and
-# caught up from its position. It then holds transactions of two branches, so it stops and keeps its old lineage.
+# A member that a promotion left behind, and that then lost quorum, may be merged into the promoted component
+# and caught up from its position. It then holds transactions of two branches, so it stops and keeps its old
+# lineage.
 sync_lineage() { # PHASE
     local result view answers names status
     read_note "$run_dir/view_now"
@@ -95,30 +107,34 @@ sync_lineage() { # PHASE
     ((status || $(grep -c . <<<"$answers") < ${#names})) || lineage_queries_left=0 lineage_seqno=$view_seqno
 }
 
-# Prints the seqno up to which this member's lineage is confirmed, if it has lost quorum since; otherwise -1.
+# Prints the seqno up to which this member's lineage is confirmed, if it has lost quorum since, and otherwise
+# -1.
 confirmed_seqno() {
     local result
     read_note "$run_dir/lost" -1
     if ((result >= lineage_seqno)); then printf '%s' "$lineage_seqno"; else printf -- -1; fi
 }
 
-# Has the starting server reached a Primary component? Until then it holds none of its data, and is safe to kill.
+# Returns 0 once the starting server has reached a Primary component. Until then it holds none of its data,
+# and is safe to kill.
 has_reached_primary() { [[ -e $run_dir/was_primary ]] || grep -qF 'Shifting OPEN -> PRIMARY' "$log_file"; }
 
-# Is the server in a Primary component now? Outside one, the last state in its log is OPEN or CLOSED.
+# Returns 0 if the server is in a Primary component now. Outside one, the last state in its log is OPEN or
+# CLOSED.
 in_primary() { [[ $(state_changes) == *' -> '@(PRIMARY|JOINER|DONOR/DESYNCED|JOINED|SYNCED) ]]; }
 
 # Galera logs "Restored state" instead of "Shifting" when a member resumes a state, as after a loss of quorum.
 state_changes() { grep -aoE '(Shifting|Restored state) [^ ]+ -> [^ ]+' "$log_file"; }
 
-# Cancels a join when no member is Primary any more, since waiting would block the election. A member that was killed
-# with others and restarted at once may see a Primary component that has yet to notice their loss. A donor may also
-# lose power during a transfer, which then never ends. A component that the server had reached gets a minute to
-# return, or a few seconds if it cannot recover by itself.
+# Cancels a join when no member is Primary any more, since waiting would block the election. A member that was
+# killed with others and restarted at once may see a Primary component that has yet to notice their loss. A
+# donor may also lose power during a transfer, which then never ends. A component that the server had reached
+# gets a minute to return, or a few seconds if it cannot recover by itself.
 check_join_abandoned() {
     local answers timeout=$reconnect_timeout
     set_peer_timeout "$((failed_checks * 10))"
-    if in_primary || { answers=$(query_all_peers) && grep -qF ' phase=primary ' <<<"$answers"; } || in_primary; then # the query takes time
+    if in_primary || { answers=$(query_all_peers) && grep -qF ' phase=primary ' <<<"$answers"; } || in_primary; then
+        # The query takes time, so the server's state is checked again after it.
         failed_checks=0
         return
     fi
@@ -131,11 +147,11 @@ check_join_abandoned() {
     fi
 }
 
-# After each membership change, the members exchange their states, and writes wait for that. The first message is
-# dropped if large writes fill its sender's queue, and Galera repeats it only at the next membership change. So a joiner
-# causes such a change by restarting. Each joiner waits for a different time, because two leaving together can cost the
-# quorum. Joiners whose state transfer may have begun wait longest.
-check_state_exchange() { # keeps exchange (the log line that began it) and exchange_since for the next call
+# After each membership change, the members exchange their states, and writes wait for that. The first message
+# is dropped if large writes fill its sender's queue, and Galera repeats it only at the next membership
+# change. So a joiner causes such a change by restarting. Each joiner waits for a different time, because two
+# leaving together can cost the quorum. Joiners whose state transfer may have begun wait longest.
+check_state_exchange() {
     local last rank size
     last=$(grep -aE 'New COMPONENT: |Quorum results' "$log_file" | tail -n 1)
     if [[ $last != "$exchange" ]]; then
@@ -154,9 +170,9 @@ join_again() { # REASON
     kill -KILL "$server_pid" 2>/dev/null
 }
 
-# Has any member restarted that was Primary when this member began to join? A component without quorum recovers by
-# itself only if all its members return in the same run.
-primary_has_restarted() { # (answers on stdin)
+# Returns 0 if the answers on stdin show that a member has restarted which was Primary when this member began
+# to join. A component without quorum recovers by itself only if all its members return in the same run.
+primary_has_restarted() {
     local line before
     while IFS= read -r line; do
         before=$(grep -F " member=$(answer_field "$line" member) " "$run_dir/answers" 2>/dev/null | grep -F ' phase=primary ')
@@ -174,9 +190,9 @@ check_left_cluster() {
     stop_for_election "$(tail -c 65536 "$log_file" | grep -q 'Normal shutdown' || printf 10)"
 }
 
-# Restarts a server that was once Primary and has not answered SQL for a minute while a Primary component continues
-# without it: it will not recover, and Swarm sees a healthy process. A server that is still in the view gets ten times
-# as long, since client load may be blocking it and its peers alike.
+# Restarts a server that was once Primary and has not answered SQL for a minute while a Primary component
+# continues without it: it will not recover, and Swarm sees a healthy process. A server that is still in the
+# view gets ten times as long, since client load may be blocking it and its peers alike.
 check_unresponsive() { # PHASE
     local answer="" unresponsive_for
     if [[ ! -e $run_dir/was_primary || $1 == stopping ]] || ! is_unresponsive; then
@@ -191,8 +207,9 @@ check_unresponsive() { # PHASE
     stop_for_election 10
 }
 
-# Only a timeout or connection failure counts. Any other error is an answer, and a missing client proves nothing.
-is_unresponsive() { # sets answer
+# Pings the server, and sets the caller's `answer` to the result. Only a timeout or connection failure counts.
+# Any other error is an answer, and a missing client proves nothing.
+is_unresponsive() {
     local admin status
     ! was_just_synced || return 1
     admin=$(program mariadb-admin mysqladmin) || return 1
@@ -203,7 +220,8 @@ is_unresponsive() { # sets answer
     [[ $status == 124 || $answer == *"Can't connect"* || $answer == *'Lost connection'* || $answer == *'gone away'* ]]
 }
 
-is_evicted() { # MUTE_FOR; does a Primary component continue without this member?
+# Returns 0 if a Primary component continues without this member.
+is_evicted() { # UNRESPONSIVE_SECONDS
     local result line
     set_peer_timeout "$1"
     while IFS= read -r line; do
@@ -213,9 +231,10 @@ is_evicted() { # MUTE_FOR; does a Primary component continue without this member
     return 1
 }
 
-# Stops the server so that this member decides again. A server that has not reached a Primary component, or has left
-# the group, needs no graceful stop; while it waits for a Primary component it even ignores TERM.
-stop_for_election() { # [SECONDS allowed to a broken server; others get as long as they work]
+# Stops the server so that this member decides again. A server that has not reached a Primary component, or
+# has left the group, needs no graceful stop; while it waits for a Primary component it even ignores TERM. A
+# broken server gets SECONDS to stop, and any other gets as long as it makes progress.
+stop_for_election() { # [SECONDS]
     : >"$run_dir/step_down"
     if has_reached_primary; then
         kill -TERM "$server_pid"
@@ -232,24 +251,25 @@ report_sst_progress() {
     set_reason sst-progress "SST: ${kilobytes%%[!0-9]*} KiB received${failures:+; failed attempts: ${failures% *}}"
 }
 
-report_low_disk() { # warns of a filling disk before it causes a failure
+# Warns of a filling disk before it causes a failure.
+report_low_disk() {
     local room
     room=$(room_left)
     [[ -z $room ]] || report disk-low "${room#; }"
 }
 
-# The log shares the 64 MiB of /dev/shm with the state files. It is truncated in place: the server appends, and tail
-# follows the truncation.
+# The log shares the 64 MiB of /dev/shm with the state files. It is truncated in place: the server appends,
+# and tail follows the truncation.
 trim_log() {
     local size
     size=$(stat -c %s "$log_file" 2>/dev/null || printf 0)
     ((size <= log_limit)) || { : >"$log_file" && say "Truncated the server's log at $size bytes"; }
 }
 
-# A component without quorum recovers with the network, provided that all its members still run. If all required
-# members answer, none is Primary and one is parked, it cannot recover: this member then stops its server gracefully
-# and votes. It does the same if all run but have not reconnected within a minute. If a required member is
-# unreachable, the server keeps running, because that member may still be alive.
+# A component without quorum recovers with the network, provided that all its members still run. If all
+# required members answer, none is Primary and one is parked, it cannot recover: this member then stops its
+# server gracefully and votes. It does the same if all run but have not reconnected within a minute. If a
+# required member is unreachable, the server keeps running, because that member may still be alive.
 check_lost_quorum() { # SECONDS_ALONE
     local verdict
     set_peer_timeout "$1"
@@ -262,7 +282,8 @@ check_lost_quorum() { # SECONDS_ALONE
     fi
 }
 
-should_step_down() { # SECONDS_ALONE  (the table on stdin) -> yes REASON | no REASON
+# Reads the election table on stdin, and prints "yes REASON" or "no REASON".
+should_step_down() { # SECONDS_ALONE
     local result line member parked="" verdict
     local -a table=()
     mapfile -t table
@@ -288,8 +309,8 @@ should_step_down() { # SECONDS_ALONE  (the table on stdin) -> yes REASON | no RE
     else printf 'no all required members run, and should reconnect'; fi
 }
 
-# Rewrites the table as if every member without quorum had parked, to learn whether a required member is missing.
-# Positions do not matter for that.
+# Rewrites the table as if every member without quorum had parked, to learn whether a required member is
+# missing. Positions do not matter for that.
 as_if_parked() {
     sed -E '/ phase=nonprimary /s/ phase=nonprimary data=[^ ]* uuid=([^ ]*) seqno=[^ ]* / phase=parked data=position uuid=\1 seqno=0 /'
 }

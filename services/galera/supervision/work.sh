@@ -1,12 +1,15 @@
 # shellcheck shell=bash
-# Crash recovery, rollback, SST and shutdown answer no SQL, and take as long as the data is large. The kernel's
-# counters show their progress. $run_dir/worked holds the time of the last.
+# Crash recovery, rollback, SST and shutdown answer no SQL, and take as long as the data is large. The
+# kernel's counters show their progress. The file `worked` in run_dir holds the time of the last progress.
 
 readonly worked_file=$run_dir/worked
 
+# Reports progress every ten seconds. is_process_active keeps its state in these locals:
+#   bytes_of, ticks_of   each process's disk I/O and CPU time, by PID
+#   cpu_only_samples     the samples that showed CPU time since the last one that showed I/O
 work_report_loop() {
     local cpu_only_samples=0
-    local -A bytes_of=() ticks_of=() # by PID
+    local -A bytes_of=() ticks_of=() # The keys are PIDs.
     note "$worked_file" 0
     while pause 10; do
         report_work
@@ -25,7 +28,7 @@ report_work() {
         read_note "$process_dir/comm" 2>/dev/null
         counters='read|write'
         case $result in
-        mariadbd | mysqld) # a joiner caches write sets even if its transfer hangs
+        mariadbd | mysqld) # A joiner caches write sets even if its transfer hangs.
             [[ ! -d $data_dir/$transfer_dir ]] || continue
             [[ $current_phase != joining ]] || counters='read'
             ;;
@@ -39,7 +42,8 @@ report_work() {
     done
 }
 
-# Another MiB of disk I/O counts. So does 3 % of a core, but alone for only ten minutes, since a hung thread may spin.
+# Another MiB of disk I/O counts. So does 3 % of a core, but alone for only ten minutes, since a hung thread
+# may spin.
 is_process_active() { # PID COUNTERS
     local bytes=0 name value before=${ticks_of[$1]-}
     local -a stat
@@ -47,7 +51,7 @@ is_process_active() { # PID COUNTERS
     ticks_of[$1]=$((stat[13] + stat[14]))
     while read -r name value; do
         [[ ! $name =~ ^($2)_bytes: ]] || ((bytes += value))
-    done < <(as_mysql cat "$proc_dir/$1/io" 2>/dev/null) # a container's root may not read it
+    done < <(as_mysql cat "$proc_dir/$1/io" 2>/dev/null) # A container's root may not read that file.
     if ((bytes - ${bytes_of[$1]:=$bytes} >= 1 << 20)); then
         bytes_of[$1]=$bytes cpu_only_samples=0
     else
@@ -55,7 +59,8 @@ is_process_active() { # PID COUNTERS
     fi
 }
 
-# Waits for a server that is shutting down. Seconds are counted, so that a frozen machine does not use them up.
+# Waits for a server that is shutting down. Seconds are counted, so that a frozen machine does not use them
+# up.
 kill_when_idle() { # PID
     local result seen="" idle=0
     while ((idle++ < 60)); do
@@ -68,11 +73,12 @@ kill_when_idle() { # PID
     kill -KILL "$1" 2>/dev/null
 }
 
-# InnoDB rolls interrupted transactions back in the background. An applier that needs one of their rows waits, and flow
-# control then stops the cluster. So a recovery run with a slow shutdown first finishes a rollback of 100,000 rows or
-# more. The run keeps the position, and is tried once. A slow shutdown also purges undo logs, which takes time, so the
-# run precedes only a join, never a bootstrap.
-finish_rollback() { # 1 if it ran, since the peers' answers are old by then; sets verdict
+# InnoDB rolls interrupted transactions back in the background. An applier that needs one of their rows waits,
+# and flow control then stops the cluster. So a recovery run with a slow shutdown first finishes a rollback of
+# 100,000 rows or more. The run keeps the position, and is tried once. A slow shutdown also purges undo logs,
+# which takes time, so the run precedes only a join, never a bootstrap. After a run, this sets verdict and
+# returns 1, since the peers' answers are old by then.
+finish_rollback() {
     [[ $data == position && $flaw != ddl && -z $(verdict_field discard) ]] || return 0
     grep -qsE 'in total [0-9]{6,} row operations to undo' "$run_dir/recovery.log" || return 0
     rm -f "$run_dir/recovery.log"

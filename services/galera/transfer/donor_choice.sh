@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# A joiner's choice of its donor. The rules have the numbers of "Choosing the donor" in
+# This file chooses a joiner's donor. The rules have the numbers of "Choosing the donor" in
 # docs/explanation/recovery.md, and read only their arguments. `resync --donor` bypasses them (voted_out.sh).
 #
 # A list is a string of names, each followed by a comma. These fields of a peer's answer count:
@@ -10,11 +10,11 @@
 #   writer    "yes" if it is the writer
 #   gives     whether it is a donor already (read_served_joiner in donor.sh)
 
-# Prints the value of wsrep_sst_donor.
-donor_list() { # OWN_SERIES OWN_SEGMENT  (the peers' answers on stdin)
+# Prints the value of wsrep_sst_donor. The peers' answers are on stdin.
+donor_list() { # OWN_SERIES OWN_SEGMENT
     local own_series=$1 own_segment=$2 result answer member
-    local eligible="" same_series="" older_series="" busy="" in_segment="" # lists, sorted by name
-    local free_writer="" newer_exists=no joiners=1                         # this member is a joiner too
+    local eligible="" same_series="" older_series="" busy="" in_segment="" # These lists are sorted by name.
+    local free_writer="" newer_exists=no joiners=1                         # This member is a joiner too.
     while IFS= read -r answer; do
         if [[ $answer != *' phase=primary '* ]]; then
             joiners=$((joiners + 1))
@@ -51,7 +51,7 @@ donor_list() { # OWN_SERIES OWN_SEGMENT  (the peers' answers on stdin)
     _rule_fall_back_to_any_member "$donors" "$eligible" "$newer_exists" # 6
 }
 
-# Rule 1. A server cannot run on the data of a newer release series. Returns 0 if the peer is excluded.
+# Rule 1. A server cannot run on the data of a newer release series. This returns 0 if the peer is excluded.
 _rule_exclude_newer_series() { # ANSWER OWN_SERIES
     local own_series=$2 result
     read_field "$1" line
@@ -117,7 +117,8 @@ _rule_avoid_nearby_writer() { # NEARBY FREE_WRITER
     printf '%s' "${nearby#,}"
 }
 
-# Rule 6. Prints the donors in Galera's syntax, which also says when a member that is not listed may send an SST:
+# Rule 6. Prints the donors in Galera's syntax, which also says when a member that is not listed may send an
+# SST:
 #   a,b      never
 #   a,b,     if neither a nor b can donate now
 #   a,b,,a   only if a and b are gone, not if they are busy; the second a only avoids a comma at the end
