@@ -1,4 +1,4 @@
-"""`make bench`: measures each step of the way on a stack of its own, prints a table and writes JSON."""
+"""`make bench`: measures each command on a stack of its own, prints a table and writes JSON."""
 
 import argparse
 import os

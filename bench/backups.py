@@ -1,4 +1,4 @@
-"""The binary log's replay, and what restore tests and the archive's checks cost the clients.
+"""Measures the binary log's replay, and what restore tests and the archive's checks cost the clients.
 
 The setup is the product's: an agent beside each member, and restic's REST server on the same disk.
 """

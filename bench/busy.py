@@ -1,4 +1,4 @@
-"""Busy servers, and the load balancers' restart, on a stack that today's code takes over from 0.5.0."""
+"""Measures busy servers and the load balancers' restart, on a stack that is taken over from 0.5.0."""
 
 import socket
 import statistics

@@ -1,4 +1,4 @@
-"""The production profile as a deployed stack: commands and failures, beside floors and earlier releases."""
+"""Measures commands and failures with the production profile, against floors and earlier releases."""
 
 import json
 import resource
@@ -46,7 +46,7 @@ _BY_HAND = {
 
 @dataclass(frozen=True)
 class Cost:
-    """Seconds of one command: on the clock, and of the processor on the workstation."""
+    """The cost of one command, in elapsed seconds and in the workstation's CPU seconds."""
 
     wall: float
     cpu: float

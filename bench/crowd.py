@@ -1,4 +1,4 @@
-"""The sandbox's API under load: 200 servers in memory, and 20 clients that list them all at once.
+"""Measures the sandbox's API under load: 200 servers in memory, and 20 clients that list them all at once.
 
 It needs neither Docker nor a stack. The API runs in its own process.
 """

@@ -1,4 +1,4 @@
-"""`up` on three existing servers that have Docker and the database's image."""
+"""Measures `up` on three existing servers that have Docker and the database's image."""
 
 import json
 import subprocess

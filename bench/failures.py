@@ -1,4 +1,4 @@
-"""Members of a deployed stack, killed under a client that writes through the load balancers."""
+"""Measures failovers: kills members of a stack under a client that writes through the load balancers."""
 
 import re
 import subprocess

@@ -1,4 +1,4 @@
-"""SST, backups and `cluster-checks` on two plain members of the production profile, at two sizes."""
+"""Measures SST, backups and `cluster-checks` on two plain members of the production profile, at two sizes."""
 
 import time
 from contextlib import closing

@@ -1,4 +1,4 @@
-"""What containers cost while nothing happens: resident memory, page cache left out, and processor time."""
+"""Measures the memory (without page cache) and CPU time of idle containers."""
 
 import time
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""How long the program's imports take, according to `python -X importtime`."""
+"""Measures how long the program's imports take, with `python -X importtime`."""
 
 import ast
 import re

@@ -79,7 +79,10 @@ def phases(spans: Sequence[Span], needs: Mapping[str, set[str]]) -> list[Phase]:
 
 
 def critical_path(spans: Sequence[Span], needs: Mapping[str, set[str]]) -> list[Link]:
-    """Return the chain that ends with the last resource: before each step what it really waited for."""
+    """Return the chain of steps that ends with the last resource.
+
+    Each step follows the one that it waited for last.
+    """
     links: list[Link] = []
     current = max(spans, key=lambda span: span.ended, default=None)
     while current is not None:

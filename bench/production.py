@@ -44,7 +44,9 @@ def require_disk(gib: float) -> None:
 
 @dataclass(frozen=True)
 class Data:
-    """The database `bench`: so many MiB of rows, or so many tables of 20 columns and one row."""
+    """The size of the database `bench`: a number of MiB of rows, or a number of tables with 20 columns and
+    one row.
+    """
 
     count: int
     unit: str

@@ -1,4 +1,4 @@
-"""The copy of a source into a cluster against `mariadb-dump | mariadb`, and a standby under load.
+"""Measures the copy of a source against `mariadb-dump | mariadb`, and a standby under load.
 
 All servers are plain containers with the binary log options of a stack.
 """

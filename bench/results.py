@@ -35,7 +35,7 @@ class Figure:
 
 @dataclass(frozen=True, kw_only=True)
 class Row:
-    """A figure over all repetitions: the median counts."""
+    """One figure over all repetitions, judged by its median."""
 
     figure: Figure
     values: Sequence[float]

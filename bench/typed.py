@@ -1,4 +1,4 @@
-"""Commands as typed: an unchanged `galera-swarm up` against plain `pulumi preview`, and `--help`."""
+"""Times an unchanged `galera-swarm up` against plain `pulumi preview`, and `--help`."""
 
 import statistics
 import sys

@@ -1,4 +1,4 @@
-"""What the binary log of backups costs, which part of that is its sync, and what safe tuning gains."""
+"""Measures what the binary log of backups costs, how much of that is its sync, and what safe tuning gains."""
 
 from collections import Counter
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""Our members against the same image in its stock configuration.
+"""Compares the throughput of our members with the same image in its stock configuration.
 
 They run in short alternating turns, so that other load on the machine affects all of them alike.
 """

@@ -1,4 +1,4 @@
-"""Members that are frozen for some seconds, as on an overloaded host, under both `failureDetection`s."""
+"""Freezes members for some seconds, as on an overloaded host, under both values of `failureDetection`."""
 
 import tempfile
 import time

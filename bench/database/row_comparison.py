@@ -1,4 +1,4 @@
-"""What the scheduled comparison of rows costs writing clients, while it has work all the time."""
+"""Measures what the scheduled comparison of rows costs writing clients, while it always has work."""
 
 import statistics
 import tempfile

@@ -1,4 +1,4 @@
-"""The sizes that `database.autoSize` derives against the fixed ones, in alternating slices."""
+"""Compares the sizes that `database.autoSize` derives with the fixed ones, in alternating slices."""
 
 import math
 import statistics
