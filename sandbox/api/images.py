@@ -52,7 +52,10 @@ def with_disks(cloud: Cloud, wanted: Wanted) -> Wanted:
 
 
 def with_system(cloud: Cloud, wanted: Wanted) -> Wanted:
-    """Fills in the image's operating system, for an order that names its disks; refuses too small ones."""
+    """Fill in the image's operating system for an order that names its disks.
+
+    Refuse disks that are too small.
+    """
     if wanted.image is None:
         return wanted
     image = image_of(cloud, wanted.image)

@@ -30,7 +30,7 @@ class Selection:
     items: dict[tuple[str, str | None], "Selection"] = field(default_factory=dict)
 
     def add(self, name: str, cast: str | None, below: "Selection") -> None:
-        """Name a property here; one that is named twice gets both selections."""
+        """Select a property. One that is named twice gets both selections."""
         known = self.items.setdefault((name, cast), Selection())
         known.absorb(below)
 
@@ -149,7 +149,7 @@ def check(selection: Selection, kind: str) -> None:
 
 
 def project(value: Any, kind: str, selection: Selection) -> Any:
-    """Copy what the selection asks for of an object or a list of them; a plain value is returned as it is."""
+    """Copy the selected parts of an object or a list of objects. A plain value is returned unchanged."""
     if isinstance(value, list | tuple):
         return [project(each, kind, selection) for each in value]
     if not isinstance(value, Mapping):
@@ -176,7 +176,10 @@ def project(value: Any, kind: str, selection: Selection) -> Any:
 def _project_relation(
     into: dict[str, Any], owner: Object, name: str, relation: Relation, cast: str | None, below: Selection
 ) -> None:
-    """A list is always included, even if empty; a missing object or scalar is left out."""
+    """Copy a relational property into the result.
+
+    A list is always included, even if empty; a missing object or scalar is left out.
+    """
     found = read(owner, name)
     kind = relation.kind
     if cast is not None:

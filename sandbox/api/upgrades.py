@@ -129,7 +129,7 @@ def _disks(guest: Guest, chosen: list[tuple[str, Price]]) -> tuple[tuple[int, ..
 
 
 def upgrade_prices(guest: Guest) -> list[Price]:
-    """Return the prices an upgrade of this guest can choose from, what it has now included."""
+    """Return the prices that an upgrade of this guest can choose from, including its current ones."""
     kinds = (
         ("port_speed", *DISK_CATEGORIES)
         if guest.flavor

@@ -64,7 +64,7 @@ def show(_options: Namespace) -> int:
 
 
 def remove(options: Namespace) -> int:
-    """Remove servers with their disks; one that is not there is no error."""
+    """Remove servers with their disks. A missing server is not an error."""
     driver = _driver()
     known = plain.plain_servers(driver.docker, driver.layout)
     for name in set(options.name) & set(known):

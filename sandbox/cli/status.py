@@ -26,7 +26,7 @@ def status(options: Namespace) -> int:
 
 
 def collect(docker: Docker, layout: Layout) -> dict[str, Any]:
-    """Everything that `status` shows."""
+    """Return everything that `status` shows."""
     record = docker.inspect("container", layout.registry_container)
     try:
         guests, health, answers = control("GET", "guests"), control("GET", "health"), True

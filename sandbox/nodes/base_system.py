@@ -36,7 +36,10 @@ class BaseSystems:
         self._installing = threading.Lock()
 
     def ensure(self, release: Release) -> tuple[str, dict[str, str]]:
-        """The image to build on, and the environment in which a build finds packages. Raises HostError."""
+        """Return the image to build on, and the environment in which a build finds packages.
+
+        Raises HostError.
+        """
         with (
             self._locks[release],
             tempfile.TemporaryDirectory(dir=self._layout.state, prefix="base.") as directory,
@@ -92,7 +95,7 @@ class BaseSystems:
         raise HostError(message)
 
     def _make(self, release: Release, config: apt.AptConfig) -> None:
-        """Debian's minimal system by mmdebstrap, without the documentation, imported under the stock name."""
+        """Build a minimal Debian system with mmdebstrap, and import it under the stock image's name."""
         with self._installing:
             if shutil.which("mmdebstrap") is None:
                 self._install_mmdebstrap(release)
@@ -127,7 +130,7 @@ class BaseSystems:
 def mmdebstrap_command(
     release: Release, archive: Path, sources: Path, settings: Iterable[str] = ()
 ) -> list[str]:
-    """The command that writes the base system to `archive`; apt's settings are for the command alone."""
+    """Return the command that writes the base system to `archive`; apt's settings apply only to it."""
     return [
         "mmdebstrap",
         "--variant=minbase",
@@ -144,13 +147,13 @@ def mmdebstrap_command(
 
 
 def left_out(names: Iterable[str]) -> list[str]:
-    """Options that keep documentation out, all but the licences."""
+    """Return options that keep documentation out, all but the licences."""
     excluded = [f"--dpkgopt=path-exclude=/usr/share/{name}/*" for name in names]
     return [*excluded, "--dpkgopt=path-include=/usr/share/doc/*/copyright"]
 
 
 def _explained(release: Release, config: apt.AptConfig, output: bytes) -> str:
-    """Why the base system could not be built, and the remedy."""
+    """Return why the base system could not be built, and the remedy."""
     prefix = f"Cannot build {release.base} from {config.hosts}"
     # apt 3 and newer print the second message.
     if b"NO_PUBKEY" in output or b"Missing key" in output:

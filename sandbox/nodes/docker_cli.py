@@ -75,7 +75,7 @@ class Docker:
             raise DockerError(message) from exc
 
     def inspect(self, kind: str, name: str) -> dict[str, Any] | None:
-        """The `inspect` record of a container, network, volume or image; None if it does not exist."""
+        """Return the `inspect` record of a container, network, volume or image; None if it does not exist."""
         purpose = f"inspect the {kind} {name}"
         completed = self.attempt(kind, "inspect", name, purpose=purpose)
         if completed.returncode == 0:
@@ -88,12 +88,12 @@ class Docker:
         raise DockerError(message)
 
     def listed(self, *arguments: str, purpose: str) -> list[str]:
-        """The output's lines, without empty ones."""
+        """Return the output's lines, without empty ones."""
         return [line for line in self.run(*arguments, purpose=purpose).splitlines() if line]
 
 
 def last_line(output: Sequence[int] | bytes) -> str:
-    """The last meaningful line, without Docker's usual prefixes."""
+    """Return the last meaningful line, without Docker's usual prefixes."""
     lines = [line.strip() for line in bytes(output).decode(errors="replace").splitlines() if line.strip()]
     lines = [line for line in lines if not line.startswith(_HELP_TRAILERS)]
     text = lines[-1] if lines else "docker printed nothing"

@@ -93,17 +93,19 @@ def _with_engine(facts: HostFacts, version: dict[str, Any], info: dict[str, Any]
 
 
 def is_local(docker_host: str) -> bool:
-    """Whether DOCKER_HOST names this machine, where the disks and the addresses are."""
+    """Return whether DOCKER_HOST names this machine, where the disks and the addresses are."""
     return docker_host == "" or docker_host.startswith("unix://")
 
 
 def missing_from(bounding: int) -> frozenset[str]:
-    """The capabilities that a bounding set lacks."""
+    """Return the capabilities that a bounding set lacks."""
     return frozenset(name for number, name in enumerate(CAPABILITIES) if not bounding >> number & 1)
 
 
 def _missing_capabilities(proc: Path) -> frozenset[str]:
-    """The capabilities missing from the daemon's bounding set, or from ours if its process is not found."""
+    """Return the capabilities missing from the daemon's bounding set, or from ours if its process is not
+    found.
+    """
     for pid_file in (Path("/run/docker.pid"), Path("/var/run/docker.pid")):
         if pid_file.exists() and (proc / pid_file.read_text().strip() / "status").exists():
             status = proc / pid_file.read_text().strip() / "status"
@@ -117,7 +119,7 @@ def _missing_capabilities(proc: Path) -> frozenset[str]:
 
 
 def problems(facts: HostFacts) -> list[str]:
-    """Why no sandbox can run here, each with its remedy; empty when one can be tried."""
+    """Return why no sandbox can run here, each with its remedy; empty when one can be tried."""
     if not facts.linux:
         return ["The sandbox's servers need a Linux kernel; run it in a Linux machine or VM."]
     found = []
@@ -159,8 +161,9 @@ def problems(facts: HostFacts) -> list[str]:
 
 
 def candidates(facts: HostFacts) -> list[GuestProfile]:
-    """The profiles to try, best first: all of the daemon's capabilities except SYS_TIME, then `--privileged`
-    if it lacks none."""
+    """Return the profiles to try, best first: all of the daemon's capabilities except SYS_TIME, then
+    `--privileged` if it lacks none.
+    """
     base = GuestProfile(
         withheld=tuple(sorted({*WITHHELD_CAPABILITIES, *facts.missing_capabilities})),
         host_user_namespace=facts.user_namespaces,

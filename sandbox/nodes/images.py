@@ -157,7 +157,7 @@ class Images:
             self._docker.attempt("image", "rm", id_, purpose=f"remove the image {id_}")
 
     def _remove_outdated(self, source: ImageSource) -> None:
-        """Remove the images of older source; those that a container still uses stay."""
+        """Remove the images that were built from older source, unless a container still uses them."""
         purpose = f"list the images of {source.repository}"
         for name in self._docker.listed(
             "image", "ls", "--format={{.Repository}}:{{.Tag}}", source.repository, purpose=purpose

@@ -40,7 +40,7 @@ PLANS = (
 
 
 def create_command(plan: NetworkPlan, layout: Layout) -> list[str]:
-    """The arguments of `docker` that make the network."""
+    """Return the arguments of `docker` that make the network."""
     return [
         "network",
         "create",

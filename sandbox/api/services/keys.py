@@ -21,7 +21,7 @@ def _find(cloud: Cloud, call: Call) -> dict[str, Any]:
 
 
 def fingerprint(text: str) -> str:
-    """Return the MD5 fingerprint of a public key in OpenSSH's form; refuses what is no public key."""
+    """Return the MD5 fingerprint of a public key in OpenSSH's form. Refuse any other text."""
     words = text.split()
     if len(words) < 2:
         refuse_value("key", text[:40], "It must be a public key in OpenSSH's form.")
