@@ -240,7 +240,10 @@ class Archiver:
             agent.notebook.write("gap", why)
 
     def _fill_gaps(self, catalogue: Catalogue, notes: Notes, *, is_overdue: bool) -> str:
-        """Fills gaps, or asks the other agents to. Returns one that is given up and needs a backup."""
+        """Fill gaps, or ask the other agents to.
+
+        Return a gap that cannot be filled, and so needs a new backup.
+        """
         newest_first = reversed(gaps(catalogue, self._line, now()))
         # The pending gap comes first, or it would never be reported while new gaps keep arising.
         for gap in sorted(newest_first, key=lambda gap: gap != notes.missing):

@@ -134,7 +134,7 @@ def _plan(agent: Agent, wanted: str, target: str) -> list[str]:
 
 
 def _archive(agent: Agent) -> list[str]:
-    """Archives what has been committed by now, if it is this agent's turn. Answers with any error."""
+    """Archive everything committed so far, if this is the active agent. The answer contains any error."""
     spool, requested_at = agent.config.spool, now()
     wait_for(lambda: now() > requested_at + 1, 3)  # the log's times are whole seconds
     (spool / WAKE).touch()

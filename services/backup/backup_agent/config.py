@@ -11,7 +11,7 @@ from .system import text_of
 
 @dataclass(frozen=True, kw_only=True)
 class Config:
-    """Each field but the first three is the variable BACKUP_<FIELD>."""
+    """An agent's settings. Each field but the first three is the variable BACKUP_<FIELD>."""
 
     member: str
     cluster: str

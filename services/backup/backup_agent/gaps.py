@@ -14,7 +14,7 @@ _DAY = 86400
 
 @dataclass(frozen=True)
 class Gap:
-    """Transactions after+1 to until of a timeline are not archived, though later ones are."""
+    """A gap in a timeline: transactions after+1 to until are not archived, though later ones are."""
 
     line: str
     after: int

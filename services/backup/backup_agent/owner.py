@@ -1,4 +1,6 @@
-"""Which cluster a repository belongs to. Only that one writes to it and prunes it; any may restore from it.
+"""Records which cluster owns a repository.
+
+Only the owner writes to it and prunes it; any may restore from it.
 
 The `owner` snapshot with the highest `turn` names the cluster's UUID and the SWITCH of its timelines. Either
 identifies it: the UUID outlasts a time without backups, and SWITCH a cluster that its stack had to recreate.

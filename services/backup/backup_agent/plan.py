@@ -1,4 +1,4 @@
-"""Which backup a restore begins with, and which archived logs take it to the target."""
+"""Plans a restore: the backup to begin with, and the archived logs that take it to the target."""
 
 import time
 from dataclasses import dataclass

@@ -214,8 +214,10 @@ class Repository:
         self.unblocked(lambda: self.restic.run(*words, stdin=content, seconds=seconds))
 
     def save_files(self, files: Sequence[Path], tags: Sequence[str], parent: str, errors: Path) -> str:
-        """Saves the files and returns the snapshot's ID. Forgets one that lacks a file, which restic
-        keeps."""
+        """Save the files and return the snapshot's ID.
+
+        If the snapshot lacks a file, forget it, since restic would keep it.
+        """
         words = [*self.backup_words(tags), *([f"--parent={parent}"] if parent else []), *map(str, files)]
         try:
             output = self.unblocked(lambda: self.restic.run(*words, errors=errors))[0]
@@ -269,7 +271,10 @@ class Repository:
             time.sleep(5)
 
     def remove_own_locks(self) -> None:
-        """Removes the locks of killed restics of this host name. No other host can know that they ended."""
+        """Remove the locks that killed restic processes of this host left.
+
+        No other host can know that they ended.
+        """
         if self.read("list", "locks", seconds=60).strip() and not self.owned().is_shared:
             self.restic.run("unlock", seconds=60)
 

@@ -69,7 +69,7 @@ def run_test(agent: Agent, data: Path, wanted: str) -> None:
 
 
 class _Test:
-    """One restore test. Stores a result for each window that it enters, including one that fails."""
+    """One restore test. It stores a result for each window that it replays, including a window that fails."""
 
     def __init__(self, agent: Agent, catalogue: Catalogue, data: Path) -> None:
         self._agent, self._catalogue, self._data = agent, catalogue, data

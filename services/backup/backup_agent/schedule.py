@@ -1,4 +1,4 @@
-"""When a backup or a restore test is due, and which member runs it."""
+"""Decides when a backup or a restore test is due, and which member runs it."""
 
 import time
 from collections.abc import Iterable, Sequence
@@ -170,7 +170,7 @@ def is_backup_due(notes: Notes, *, due: int, version: str, line: str) -> bool:
 
 
 def repairs(notes: Notes) -> int:
-    """Return how many backups in a row have ended a gap shortly before the present one; 0 without a gap."""
+    """Return how many backups in a row ended a gap shortly before the current gap; 0 without a gap."""
     gap, last = notes["gap"].at, notes["repairs"]
     return last.number if notes.has_gap and gap < last.at + _REPAIR[1] else 0
 

@@ -1,4 +1,4 @@
-"""Which transactions of the archived binary log a restore replays.
+"""Selects the transactions of the archived binary log that a restore replays.
 
 All members log the cluster's and foreign transactions in one order. So a foreign transaction is placed by the
 cluster's transaction before it. Its own number only matters between two of those, where files overlap.

@@ -135,7 +135,7 @@ def check(agent: Agent, path: Path, domain: int, floor: int, directory: Path, *,
 
 
 def is_followed_by_unlogged(agent: Agent, paths: Sequence[Path], domain: int, number: int) -> bool:
-    """Return whether the transaction is followed by one that these files lack and another member may have."""
+    """Return whether the next transaction is missing from these files, so that another member may have it."""
     for path in paths:
         with binlog.opened(path) as data, tempfile.TemporaryFile(dir=agent.config.backup_dir) as spool:
             skips = skips_in(data, domain, binlog.head(data, domain).before(domain) or 0)

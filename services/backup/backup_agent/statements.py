@@ -20,7 +20,7 @@ _HIDDEN = re.compile(
 
 @dataclass(frozen=True, kw_only=True)
 class Statement:
-    """database: the session's default. text: on one line, without passwords.
+    """A logged statement. database: the session's default. text: on one line, without passwords.
 
     previous: the last transaction before it that a restore replays, if the files have one.
     """

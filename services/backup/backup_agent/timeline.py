@@ -32,7 +32,7 @@ from .system import locked, log_line, new_id, note, now, server_version, text_of
 #: Whether the member is or was set up as a replica (settings/binary_log.py), and whether a replica reads it.
 HAS_RELAY = "@@relay_log <=> 'galera-swarm-relay'"
 IS_FOLLOWED = "EXISTS (SELECT 1 FROM information_schema.processlist WHERE command = 'Binlog Dump')"
-#: The replication agents then look after the member's domain (upkeep.py there).
+#: The replication agents then manage the member's domain (upkeep.py there).
 _IS_REPLICATED = f"SELECT {HAS_RELAY} OR {IS_FOLLOWED}"
 
 

@@ -1,4 +1,4 @@
-"""How far restore tests have verified the archived binary log.
+"""Tracks how far restore tests have verified the archived binary log.
 
 A backup's window is the log from it to the checksums of the next backup of its timeline, or else as far as
 the log goes. A restore test stores a `proof` snapshot for each window that it enters (catalogue.py).

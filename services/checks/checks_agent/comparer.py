@@ -54,16 +54,16 @@ class Comparer:
 
     @property
     def roles(self) -> list[str]:
-        """Return the SQL roles that the last comparison of schemas saw."""
+        """Return the SQL roles that the last comparison of schemas found."""
         return self._schemas.roles
 
     @property
     def broken_definers(self) -> list[BrokenDefiner]:
-        """As of the last comparison of schemas."""
+        """Return the broken definers that the last comparison of schemas found."""
         return self._schemas.broken_definers
 
     def resume(self, samples: Mapping[str, Sample]) -> None:
-        """Finds out, before the first turn, how many agents in a row have not survived theirs."""
+        """Count, before the first turn, how many agents in a row have died during their turn."""
         if self._starts is not None or len(samples) < 2:
             return
         address = next(iter(samples.values())).address

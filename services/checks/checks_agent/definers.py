@@ -26,7 +26,10 @@ _BROKEN = """SELECT o.kind, o.db, o.name, o.definer, a.User IS NULL FROM (
 
 
 def broken_definers(session: Connection) -> list[BrokenDefiner]:
-    """Privileges that only the object's body needs are not checked."""
+    """Return the objects whose definer is missing or lacks the privilege to run them.
+
+    Privileges that only the object's body needs are not checked.
+    """
     return [
         BrokenDefiner(
             kind=kind,

@@ -1,4 +1,4 @@
-"""What the agent knows: a JSON file for `galera-swarm status`, and metrics for Prometheus.
+"""Writes the agent's findings: a JSON file for `galera-swarm status`, and metrics for Prometheus.
 
 `status` reads the reports of other releases, so keys may be added but none may change.
 """

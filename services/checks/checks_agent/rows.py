@@ -32,7 +32,8 @@ _ORDERED = ("int", "decimal", "char", "binary", "date", "datetime", "timestamp",
 
 @dataclass(slots=True)
 class Job:
-    """The rest of a table: the rows after the key `after`, which lists literals for its first columns.
+    """The unchecked rest of a table: the rows after the key `after`, which lists literals for its first
+    columns.
 
     absent: members with a known difference in it that some of its ranges were compared without.
     failures: the attempts at this range that decided nothing.

@@ -34,7 +34,10 @@ class Probe:
 
 
 class WriteCheck:
-    """write: commits a row on the member, however long that takes, or raises MySQLError."""
+    """Checks that writes commit.
+
+    write: commits a row on the member, however long that takes, or raises MySQLError.
+    """
 
     def __init__(self, write: Callable[[Sample], None]) -> None:
         self._write = write
@@ -101,8 +104,9 @@ class WriteCheck:
 
 
 def is_suspect(before: Sample, now: Sample, newest: int) -> bool:
-    """Return whether the member stands still although there is something to commit. `newest` is the highest
-    position.
+    """Return whether the member commits nothing although work is waiting.
+
+    `newest` is the highest position.
     """
     is_failing = now.writes > before.writes and now.rollbacks > before.rollbacks
     is_behind = now.queued > 0 or now.is_paused or newest > now.position

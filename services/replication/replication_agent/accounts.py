@@ -97,7 +97,10 @@ def share_roles(member: Server, login: Login, copied: Collection[str]) -> None:
 
 
 def _writing_session(member: Server, login: Login) -> Server:
-    """Root has created roles only up to 0.4.0. A session keeps the privileges that it had at its login."""
+    """Open a session that can write, even on a read-only member.
+
+    Root has created roles only up to 0.4.0. A session keeps the privileges that it had at its login.
+    """
     if login.user == AGENT_USER or is_writable(member):
         return login.connect(20)
     member.rows("GRANT READ_ONLY ADMIN ON *.* TO root@'%'")
@@ -224,7 +227,10 @@ def _has_plugin(member: Server, plugin: str) -> bool:
 
 
 def _install_plugins(member: Server, accounts: Iterable[Account]) -> None:
-    """Galera runs INSTALL SONAME on every member, and an SST brings the table of plugins along."""
+    """Install the authentication plugins that the accounts need.
+
+    Galera runs INSTALL SONAME on every member, and an SST brings the table of plugins along.
+    """
     active = {str(row[0]) for row in member.rows("SHOW PLUGINS") if row[1] == "ACTIVE"}
     for plugin in sorted(
         {plugin for account in accounts for plugin, _ in account.credentials.methods} - active

@@ -102,7 +102,10 @@ def is_host_name(host: str) -> bool:
 
 
 def translated(grants: Collection[Grant], known: Collection[str], *, split_super: bool) -> frozenset[Grant]:
-    """Return single privileges by the member's names, without those that it does not know."""
+    """Return the privileges one by one, under the member's names for them.
+
+    Those that it lacks are omitted.
+    """
 
     def privileges_of(grant: Grant) -> Collection[str]:
         if grant.privilege == ALL:

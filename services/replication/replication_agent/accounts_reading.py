@@ -126,7 +126,10 @@ def _mysql_role(name: Name, row: Row, grants: Grants, known: Collection[str], is
 
 
 def _with_roles(user: Account, held: dict[Name, bool], active: Collection[Name]) -> list[Account]:
-    """MariaDB has one default role, so several are gathered in a further role."""
+    """Return a user with its roles.
+
+    MariaDB has one default role, so several are gathered in a further role.
+    """
     roles = frozenset((_role_name(role), is_admin) for role, is_admin in held.items())
     names = sorted(map(_role_name, active))
     if len(names) < 2:

@@ -1,4 +1,4 @@
-"""Whether replication begins, and how: with a copy, or where this cluster has handed over to the source."""
+"""Decides whether replication begins, and how: with a copy, or from this cluster's handover to the source."""
 
 import time
 
@@ -22,7 +22,10 @@ def is_done(config: Config, member: Server, state: State) -> bool:
 
 
 def after_cutover(member: Server, state: State) -> Report:
-    """A restore keeps a standby read-only, even with data from when it was the primary."""
+    """Return the report of a cluster that has been cut over.
+
+    A restore keeps a standby read-only, even with data from when it was the primary.
+    """
     if read_pairs(member, READ_ONLY) is None or _token(member):
         handover = state.stored.get("handover")
         return Report(state="detached", position=handover["last"] if handover else "")

@@ -1,4 +1,4 @@
-"""What a cutover will leave read-only on the source, and who can still write there."""
+"""Describes what a cutover will leave read-only on the source, and who can still write there."""
 
 from services.agent_common.masking import presentable
 

@@ -1,4 +1,4 @@
-"""What a server's databases contain, and SQL for the exact values of their columns."""
+"""Lists the objects in a server's databases, and builds SQL for the exact values of their columns."""
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -156,7 +156,10 @@ def narrowed(server: Server, catalog: Catalog, names: Collection[Name]) -> Catal
 
 
 def rows_of(server: Server, database: str, select: str) -> Iterator[list[Any]]:
-    """The first column is the database, which information_schema may compare without regard to case."""
+    """Yield a query's rows for exactly one database.
+
+    The first column is the database, which information_schema may compare without regard to case.
+    """
     for row in server.rows(select, database):
         first, *rest = (
             value.decode(errors="replace") if isinstance(value, bytes) else value for value in row

@@ -1,4 +1,4 @@
-"""Whether the cluster can replicate from a source (docs/reference/replication-sources.md). Only reads."""
+"""Checks, by only reading, that a source can be replicated (docs/reference/replication-sources.md)."""
 
 from collections.abc import Sequence
 

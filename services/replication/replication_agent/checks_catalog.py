@@ -1,4 +1,4 @@
-"""What the checks read about the source's databases. Each query covers all tables at once."""
+"""Reads what the checks need to know about the source's databases. Each query covers all tables at once."""
 
 import re
 from collections.abc import Sequence
@@ -215,7 +215,10 @@ class _Reader:
                     _add(self.schema.definers, definer, f"{database}.{name}")
 
     def unprivileged_definers(self, member: Server) -> None:
-        """A declared user keeps its declared privileges. The usual list has neither TRIGGER nor EVENT."""
+        """Record the triggers and events whose definer lacks the privilege for them.
+
+        A declared user keeps its declared privileges. The usual list has neither TRIGGER nor EVENT.
+        """
         present = read_mariadb(member, known_privileges(member)).accounts
         for kind in ("trigger", "event"):
             for database, name, definer in self.rows(f"{kind}s", f"{kind}_schema", f"{kind}_name, definer"):

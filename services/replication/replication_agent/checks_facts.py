@@ -1,4 +1,4 @@
-"""What the checks read about the source and a member as servers."""
+"""Reads what the checks need to know about the source and a member as servers."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""Settings of the source that applications would miss on the cluster."""
+"""Finds settings of the source that applications would miss on the cluster."""
 
 from collections.abc import Iterator, Mapping
 

@@ -30,12 +30,18 @@ class Shape:
 
 
 def to_innodb(table: Shape) -> str:
-    """InnoDB refuses the row formats of MyISAM and Aria, which the table would otherwise keep."""
+    """Return the SQL that converts a table to InnoDB.
+
+    InnoDB refuses the row formats of MyISAM and Aria, which the table would otherwise keep.
+    """
     return f"ALTER TABLE {table.name} ENGINE=InnoDB ROW_FORMAT=DYNAMIC;"
 
 
 def add_primary_key(table: Shape) -> str:
-    """A table can have only one AUTO_INCREMENT column, so an existing one becomes the key."""
+    """Return the SQL that adds a primary key.
+
+    A table can have only one AUTO_INCREMENT column, so an existing one becomes the key.
+    """
     key = table.counter or next(_free_names(table.columns))
     column = f"ADD COLUMN {identifier(key)} BIGINT UNSIGNED NOT NULL AUTO_INCREMENT INVISIBLE, "
     parts = ", ".join(map(identifier, dict.fromkeys([key, *table.partitioned_by])))
@@ -43,7 +49,10 @@ def add_primary_key(table: Shape) -> str:
 
 
 def drop_history(table: Shape) -> str:
-    """The columns of the period have to go in the same statement."""
+    """Return the SQL that ends system versioning.
+
+    The columns of the period have to go in the same statement.
+    """
     columns = "".join(f"DROP COLUMN {identifier(column)}, " for column in table.period)
     return (
         f"{_VERSIONED}ALTER TABLE {table.name} {columns}DROP PERIOD FOR SYSTEM_TIME, DROP SYSTEM VERSIONING;"
@@ -56,7 +65,7 @@ def convert_table(table: Shape) -> str:
 
 
 def convert_database(database: str) -> str:
-    """This changes only the default for new tables."""
+    """Return the SQL that changes a database's collation, which is only the default for new tables."""
     return f"ALTER DATABASE {identifier(database)} {_COLLATION};"
 
 

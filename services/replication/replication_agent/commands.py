@@ -115,7 +115,10 @@ def _recopy_tables(call: _Call) -> int:
 
 
 def _named(text: str, known: set[Name], databases: Sequence[str], blamed: Sequence[str], error: str) -> Name:
-    """A table that neither side has any more may still be the one that stopped replication."""
+    """Resolve a table's name as the operator typed it.
+
+    A table that neither side has any more may still be the one that stopped replication.
+    """
     database, _, name = text.partition(".")
     found = [name for name in known if ".".join(name) == text]
     if found or (database in databases and name and (text in blamed or name in error)):

@@ -40,7 +40,10 @@ class Comparison:
 
 @dataclass
 class _Finding:
-    """differences: each with the members that have it. doubt: why it was not compared."""
+    """The result for one object.
+
+    differences: each with the members that have it. doubt: why it was not compared.
+    """
 
     differences: dict[str, list[str]] = field(default_factory=lambda: defaultdict(list))
     doubt: str = ""
@@ -64,7 +67,9 @@ def compare(
     others: Sequence[Server] = (),
     only: Callable[[Name], bool] = lambda _: True,
 ) -> Comparison:
-    """The replica's SQL thread has to be stopped. `catch_up` applies exactly up to a position.
+    """Compare the source with the members.
+
+    The replica's SQL thread has to be stopped. `catch_up` applies exactly up to a position.
 
     `resume` is called once, also after a failure. It must not use `member`, which is in a transaction then.
     others: the other members.
@@ -153,7 +158,7 @@ def _one_sided(what: object, *, is_on_source: bool) -> str:
 
 
 def _items(catalog: Catalog, databases: Sequence[str]) -> set[Item]:
-    """A database that only one side has stands for all its objects."""
+    """Return the objects to compare. A database that only one side has is compared without its objects."""
     own = {Item("DATABASE", Name(database, "")) for database in catalog.databases}
     return own | {item for item in catalog.items if item.name.database in databases}
 
@@ -244,7 +249,10 @@ def _compare_rows(
 
 
 def _checksum(server: Server, query: str) -> tuple[int, int] | SqlError:
-    """A result counts only if the snapshot still exists afterwards. Galera ends one that is in DDL's way."""
+    """Return a table's row count and checksum, or the error.
+
+    A result counts only if the snapshot still exists afterwards. Galera ends one that is in DDL's way.
+    """
     try:
         release_tables(server)
         try:

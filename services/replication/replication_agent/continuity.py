@@ -63,7 +63,10 @@ def require_same_log(source: Server, known: LogFile | None) -> None:
 
 
 def _require_cluster_position(source: Server, applied: Position) -> None:
-    """A Galera cluster goes back when it is bootstrapped from a node that lagged."""
+    """Raise if a Galera source is behind what was applied.
+
+    A Galera cluster goes back when it is bootstrapped from a node that lagged.
+    """
     domain = int(source.variables["wsrep_gtid_domain_id"])
     theirs, ours = (by_domain(position.gtids).get(domain) for position in (current_position(source), applied))
     if theirs and ours and not has_reached(theirs, ours):

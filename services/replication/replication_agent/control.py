@@ -59,5 +59,5 @@ class Control(ExitStack):
         threading.Thread(target=watch, daemon=True).start()
 
     def ignore_disconnect(self) -> None:
-        """From now on, the command finishes whether or not its operator is connected."""
+        """Let the command finish from now on, whether or not its operator is connected."""
         self._exits_on_disconnect.clear()

@@ -44,7 +44,7 @@ _ONE_PAGE = 16384
 
 @dataclass(frozen=True)
 class Progress:
-    """total_bytes: an estimate, which improves. table: the one being read, if any."""
+    """The progress of a copy. total_bytes: an estimate, which improves. table: the one being read, if any."""
 
     done_bytes: int
     total_bytes: int
@@ -53,7 +53,7 @@ class Progress:
 
 @dataclass(frozen=True)
 class Selection:
-    """Only these objects, and the triggers of such tables.
+    """The objects to copy. The triggers of selected tables are included.
 
     make_room: called with the snapshot's position. Afterwards the cluster must not have the objects.
     """
@@ -125,7 +125,10 @@ class _Workers:
         self._threads.append(thread)
 
     def stop(self) -> None:
-        """A thread that is still logging in cannot be interrupted; it ends by itself once it has."""
+        """Stop the threads and close their sessions.
+
+        A thread that is still logging in cannot be interrupted; it ends by itself once it has.
+        """
         self.stopped.set()
         deadline = time.monotonic() + _STOP_SECONDS
         for thread in self._threads:  # the first one may still add to them

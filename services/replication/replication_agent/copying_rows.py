@@ -158,7 +158,7 @@ class Loader:
         member.rows(_LOADING + (f", {_HISTORY} = 1" if _takes_history(member) else ""))
 
     def load(self, batch: Batch) -> None:
-        """Raises ReplicationError unless every value is stored as it is."""
+        """Load the rows. Raises ReplicationError unless every value is stored unchanged."""
         short, long = copied_columns(batch.table)
         names = ",".join(identifier(column.name) for column in (*short, *long))
         try:
@@ -204,7 +204,10 @@ class Loader:
 
 
 def _check_warnings(table: Table, warnings: Iterable[str]) -> None:
-    """A strict sql_mode would also refuse an ENUM's error value, and what a generated column warns of."""
+    """Raise ReplicationError if a load has changed a value.
+
+    A strict sql_mode would also refuse an ENUM's error value, and what a generated column warns of.
+    """
     harmless = {
         column.name for column in table.columns if column.is_numbered or column.role in ("VIRTUAL", "STORED")
     }

@@ -39,7 +39,10 @@ _EVENT_STATUS = re.compile(
 
 @dataclass(frozen=True, kw_only=True)
 class Definition:
-    """text: in the character set of its settings. database_collation: the one when it was created."""
+    """An object's CREATE statement.
+
+    text: in the character set of its settings. database_collation: the one when it was created.
+    """
 
     item: Item
     text: bytes
@@ -95,7 +98,10 @@ def _read(source: Server, item: Item) -> Definition:
 
 
 def _shown(source: Server, item: Item, charset: str) -> dict[str, bytes]:
-    """Before MariaDB 11.4, SHOW CREATE PACKAGE is parsed only in Oracle mode."""
+    """Return an object's row of SHOW CREATE.
+
+    Before MariaDB 11.4, SHOW CREATE PACKAGE is parsed only in Oracle mode.
+    """
     mode = "ORACLE" if item.kind.startswith("PACKAGE") else "NO_DIR_IN_CREATE"
     source.rows(f"SET SESSION character_set_results = {charset}, sql_mode = {mode}")
     (shown,) = source.records(
@@ -119,7 +125,10 @@ def _with_exact_defaults(source: Server, table: Name, text: bytes) -> bytes:
 
 
 def for_mariadb(table: bytes) -> bytes:
-    """MariaDB skips MySQL 8's versioned comments, which would show a column or enforce a constraint."""
+    """Translate MySQL's definition of a table.
+
+    MariaDB skips MySQL 8's versioned comments, which would show a column or enforce a constraint.
+    """
     table = re.sub(rb",\n  CONSTRAINT [^\n]* /\*!80016 NOT ENFORCED \*/(?=,?\n)", b"", table)
     return re.sub(rb" /\*!80023 INVISIBLE \*/(?=( COMMENT '[^\n]*')?,?\n)", b" INVISIBLE", table)
 
@@ -171,7 +180,9 @@ class Builder:
         ]
 
     def _create_functions_and_views(self) -> None:
-        """A view fails until the views and functions that it uses exist, and so do their definers.
+        """Create the functions and views, retrying those that fail.
+
+        A view fails until the views and functions that it uses exist, and so do their definers.
 
         So all are created as this session's own first, and get their definers in the opposite order.
         """
@@ -193,7 +204,10 @@ class Builder:
             )
 
     def _create_event(self, event: Definition) -> None:
-        """Without PRESERVE, the server drops at once an event whose time has passed."""
+        """Create an event, disabled.
+
+        Without PRESERVE, the server drops at once an event whose time has passed.
+        """
         if _EVENT_IN_THE_PAST in self._create(replace(event, text=disabled(event.text))):
             self._create(replace(event, text=disabled(event.text, preserve=True)))
 

@@ -77,7 +77,10 @@ class Agent:
         return Report(state="idle", problems=[why])
 
     def resign(self) -> None:
-        """No replica runs unsupervised: its member stops, and another agent takes over."""
+        """Stop this member's replica and release the claim, so that another agent takes over.
+
+        No replica runs unsupervised.
+        """
         with suppress(ReplicationError), self._config.member.connect(20) as member:
             if (state := State(member)).is_ours:
                 Replica(member).reset()

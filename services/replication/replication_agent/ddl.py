@@ -13,7 +13,9 @@ _DATABASE_OPTIONS = ("default", "character", "charset", "collate", "comment")
 
 @dataclass(frozen=True)
 class Ddl:
-    """kind: table, view, sequence, index, trigger, database, or a kind of stored program.
+    """A parsed DDL statement.
+
+    kind: table, view, sequence, index, trigger, database, or a kind of stored program.
 
     changed: for an index or a new trigger, its table; for a database, a name with an empty second part.
     needed: tables that it only reads. words: all tokens, in lower case.

@@ -12,7 +12,10 @@ from .server import Server
 
 
 class Part(NamedTuple):
-    """label: such as "column `id`"; empty for the object itself. is_portable: MySQL shows it alike."""
+    """One part of a definition.
+
+    label: such as "column `id`"; empty for the object itself. is_portable: MySQL shows it alike.
+    """
 
     label: str
     is_portable: bool

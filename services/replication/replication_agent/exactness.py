@@ -87,7 +87,9 @@ def stop(cause: str, statement: str, tables: Sequence[Name] = (), fix: str = "")
 
 
 def judge(statement: str, database: str, scope: Scope, sql_mode: str = "") -> Ddl | bool:
-    """Return False for what is left out, and the DDL if it is on replicated objects. Raises StopError.
+    """Return False for a statement that is skipped, and the DDL if it affects replicated objects.
+
+    Raises StopError.
 
     database: the session's default.
     """
@@ -120,7 +122,10 @@ def judge(statement: str, database: str, scope: Scope, sql_mode: str = "") -> Dd
 
 
 def _is_statement_format(ddl: Ddl) -> bool:
-    """Row format logs neither temporary tables nor the query that fills a new table."""
+    """Return whether DDL proves that statements are logged.
+
+    Row format logs neither temporary tables nor the query that fills a new table.
+    """
     if ddl.verb != "create" or ddl.kind not in ("table", "sequence"):
         return False
     text = _code(ddl)
@@ -128,7 +133,10 @@ def _is_statement_format(ddl: Ddl) -> bool:
 
 
 def _statement_format(statement: str, verb: str, scope: Scope, ddl: Ddl | None) -> bool:
-    """Triggers and functions can change any table, so only a comparison shows which are affected."""
+    """Raise StopError for a logged statement, unless such statements are skipped.
+
+    Triggers and functions can change any table, so only a comparison shows which are affected.
+    """
     if scope.skips_statements:
         return False
     cause, fix = "the source logged a statement instead of its rows", _ROW_FORMAT
@@ -153,7 +161,7 @@ def _involves(ddl: Ddl, scope: Scope) -> bool:
 
 
 def _code(ddl: Ddl) -> str:
-    """Return its words between blanks, with `?` for each quoted one."""
+    """Return the statement's words separated by blanks, with `?` for each quoted word."""
     return " " + " ".join("?" if word[0] in "`'\"" else word for word in ddl.words) + " "
 
 
@@ -210,7 +218,9 @@ def _fills_unrepeatably(code: str) -> bool:
 
 
 def _has_versioning_option(code: str) -> bool:
-    """As an option of the table, WITH SYSTEM VERSIONING means ADD; a column can have these words too."""
+    """Return whether a statement has WITH SYSTEM VERSIONING as an option of the table, rather than of a
+    column.
+    """
     while (flat := re.sub(r" \([^()]*\)", "", code)) != code:
         code = flat
     return any(

@@ -86,7 +86,10 @@ def plan_fence(source: Server, login: Login, *, is_forced: bool = False) -> Fenc
 
 
 def _require_no_replica(server: Server) -> None:
-    """A replica whose threads have stopped counts too: its primary may have taken writes ever since."""
+    """Refuse a server that is itself a replica.
+
+    A replica whose threads have stopped counts too: its primary may have taken writes ever since.
+    """
     if upstreams(server):
         word = "REPLICA" if server.is_mysql and server.version >= (8, 2) else "SLAVE"
         message = (
@@ -169,7 +172,10 @@ def _fence_stack(token: str, login: Login, seconds: float) -> None:
 
 
 def _key(token: str, login: Login) -> str:
-    """The token alone would not do, because every account with SELECT on all databases can read it."""
+    """Return a key derived from the token and the password.
+
+    The token alone would not do, because every account with SELECT on all databases can read it.
+    """
     return _digest(token + login.password)
 
 

@@ -64,7 +64,10 @@ class Grant:
 
 @dataclass
 class Grants:
-    """roles: whether each is held WITH ADMIN OPTION. revoked: MySQL's exceptions from global privileges."""
+    """An account's privileges and roles.
+
+    roles: whether each is held WITH ADMIN OPTION. revoked: MySQL's exceptions from global privileges.
+    """
 
     privileges: set[Grant] = field(default_factory=set)
     roles: dict[Name, bool] = field(default_factory=dict)

@@ -1,4 +1,4 @@
-"""From where a member resumes a MariaDB source, whichever member replicated before."""
+"""Finds the GTIDs from which a member resumes a MariaDB source, whichever member replicated before."""
 
 from collections.abc import Collection
 

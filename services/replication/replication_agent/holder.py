@@ -83,7 +83,10 @@ class Holder:
 
     @property
     def gives_up(self) -> bool:
-        """The fault may be this server's network, or this member's binary log after an SST."""
+        """Return whether another agent should take over after repeated failures.
+
+        The fault may be this server's network, or this member's binary log after an SST.
+        """
         return time.monotonic() - self._last_worked > _GIVE_UP_SECONDS
 
     def _update(self, **changes: object) -> None:
@@ -135,7 +138,7 @@ class Holder:
 
     @contextmanager
     def _publishing(self) -> Iterator[None]:
-        """The report stays fresh during a long step."""
+        """Publish the report every second during the block, so that it stays fresh in a long step."""
         done = threading.Event()
 
         def publish() -> None:
@@ -221,7 +224,9 @@ class Holder:
         return str(self._refusal) if self._refusal and replica.is_applying else replica.error
 
     def _mirror_source(self, member: Server, state: State) -> None:
-        """A table that is created later can be as unfit as those at the start."""
+        """Copy the source's accounts, and examine its tables again: a new table can be as unfit as one at the
+        start.
+        """
         try:
             with self._config.source.connect(_SECONDS) as source:
                 if self._unfit or self._examine.is_due():
@@ -237,7 +242,10 @@ class Holder:
 
 
 def _require_innodb(member: Server, state: State) -> None:
-    """The relay lets no such table be created, but an older agent or an operator may have."""
+    """Raise StopError for a replicated table that is not InnoDB.
+
+    The relay lets no such table be created, but an older agent or an operator may have.
+    """
     scope = Scope(state.stored["databases"])
     if scope.databases and (tables := scope.replicated([Name(*row) for row in member.rows(_NOT_INNODB)])):
         cause = f"Galera does not replicate the rows of {tables[0]}, which is not InnoDB in the cluster"

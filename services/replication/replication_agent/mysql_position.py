@@ -1,4 +1,4 @@
-"""Where to resume replication from MySQL after the replicating member is lost.
+"""Finds the position at which to resume replication from MySQL after the replicating member is lost.
 
 MySQL's file and offset are known only to that member. It therefore writes them to a checkpoint table every
 few seconds, which also leaves a marker in every member's binary log. The transactions after the last marker

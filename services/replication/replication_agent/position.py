@@ -5,7 +5,9 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, kw_only=True)
 class Position:
-    """MariaDB: gtids, such as `0-1-4711,5-2-3`, which is empty before the first transaction.
+    """A position in a source's binary log.
+
+    MariaDB: gtids, such as `0-1-4711,5-2-3`, which is empty before the first transaction.
 
     MySQL: file and offset, because MariaDB cannot use MySQL's GTIDs.
     """

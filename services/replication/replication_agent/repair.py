@@ -107,7 +107,10 @@ def _copy(
 
 
 def _drop(member: Server, names: frozenset[Name], *, tables_only: bool) -> None:
-    """Programs stay until the replica has applied their DDL, since its filters cover only tables."""
+    """Drop the named objects on the member.
+
+    Programs stay until the replica has applied their DDL, since its filters cover only tables.
+    """
     member.rows("SET SESSION foreign_key_checks = 0")
     for kind, name in read_catalog(member, sorted({name.database for name in names})).items:
         if name in names and (kind in _TABLE_KINDS or not tables_only):

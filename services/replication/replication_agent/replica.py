@@ -24,7 +24,10 @@ _FAILED_QUERY = re.compile(r"Default database: '(.*?)'\. Query: '(.*)'", re.DOTA
 
 
 def local_domains(source: Server) -> list[int]:
-    """A stack's members log changes to themselves alone, such as an upgrade, each in its own way."""
+    """Return the source's GTID domains that are not replicated.
+
+    A stack's members log changes to themselves alone, such as an upgrade, each in its own way.
+    """
     return [int(source.variables["gtid_domain_id"])] if is_stack(source) else []
 
 

@@ -1,4 +1,4 @@
-"""What an agent publishes: a file for `galera-swarm status` (providers/replication.py), and metrics."""
+"""Publishes an agent's report: a file for `galera-swarm status` (providers/replication.py), and metrics."""
 
 import json
 import time
@@ -70,7 +70,7 @@ def publish(config: "Config", report: Report) -> None:
 
 
 def withdraw(config: "Config") -> None:
-    """An agent that is removed leaves no metrics behind."""
+    """Delete the metrics file, so that a removed agent leaves no metrics behind."""
     (config.metrics_dir / "replication.prom").unlink(missing_ok=True)
 
 

@@ -37,7 +37,7 @@ _QUOTES = str.maketrans("", "", '`"')
 
 @dataclass(frozen=True)
 class Statement:
-    """database: the default database of its session."""
+    """A logged statement. database: the default database of its session."""
 
     database: str
     text: bytes
@@ -121,7 +121,10 @@ def ddl_in(
 
 
 def _next_file(event: bytes) -> bytes:
-    """Whether this event has a checksum depends on the file before it, so the checksum itself decides."""
+    """Return the file that a rotate event names.
+
+    The previous file determines whether the event has a checksum, so this tests for a valid one.
+    """
     return event[_BODY + 8 : -4 if has_checksum(event[1:]) else None]
 
 

@@ -46,7 +46,10 @@ class Server:
         forget_tls_errors()
 
     def rows(self, statement: str | bytes, *values: object) -> list[tuple[Any, ...]]:
-        """Each `%s` takes a value. Without values, the statement is sent as it is."""
+        """Run a statement and return its rows.
+
+        Each `%s` takes a value. Without values, the statement is sent as it is.
+        """
         return self._execute(statement, values)[1]
 
     def records(self, statement: str, *values: object) -> list[dict[str, Any]]:
@@ -107,7 +110,10 @@ def as_error(name: str, exc: Exception) -> SqlError:
 
 @dataclass(frozen=True, kw_only=True)
 class Login:
-    """hosts: tried in order. authority: a CA in PEM; without it, TLS is used if offered, but not verified."""
+    """How to connect to a server.
+
+    hosts: tried in order. authority: a CA in PEM; without it, TLS is used if offered, but not verified.
+    """
 
     hosts: Sequence[str]
     port: int = 3306

@@ -137,8 +137,10 @@ def _begin(server: Server) -> None:
 
 
 def _snapshot_coordinates(source: Server) -> Coordinates:
-    """MariaDB passes these through variables that all sessions share, so another session's SHOW STATUS can
-    replace them with its own. Ours never change, and so the answer counts once it has been repeated.
+    """Return the snapshot's position in the binary log.
+
+    MariaDB passes it through variables that all sessions share, so another session's SHOW STATUS can replace
+    it. Ours never changes, so an answer counts once it has been repeated.
     """
     answers: list[dict[str, str]] = []
     while len(answers) < 5 or any(answer != answers[-1] for answer in answers[-5:]):
@@ -149,7 +151,9 @@ def _snapshot_coordinates(source: Server) -> Coordinates:
 
 
 def _begin_under_lock(source: Server, databases: Sequence[str]) -> Coordinates:
-    """MySQL reports a snapshot's position only while commits are locked out.
+    """Begin a snapshot under a global lock, and return its position.
+
+    MySQL reports a snapshot's position only while commits are locked out.
 
     A flush that has timed out still makes new statements wait for the tables of a long one. So the lock is
     not even requested while a long statement runs.
@@ -177,7 +181,10 @@ def _begin_under_lock(source: Server, databases: Sequence[str]) -> Coordinates:
 
 
 def _begin_unprivileged(source: Server, databases: Sequence[str]) -> Coordinates | None:
-    """Managed services deny the global lock. A read-only source needs none while its log stands still."""
+    """Begin a snapshot without the global lock, and return its position.
+
+    Managed services deny the global lock. A read-only source needs none while its log stands still.
+    """
     if source.value("SELECT @@global.read_only"):
         before = log_end(source)
         time.sleep(_STILL_SECONDS)  # a transaction is logged before it becomes visible

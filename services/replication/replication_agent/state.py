@@ -1,4 +1,5 @@
-"""What the agents share: a table that Galera replicates, and the one that makes the cluster read-only.
+"""The agents' shared state: a table that Galera replicates, and another table that makes the cluster
+read-only.
 
 The phases are "" (nothing has been touched), copying, following, cutover (the source may be read-only),
 opening (the cutover is decided) and detached. stored.py describes the other rows.
@@ -26,7 +27,10 @@ _NO_SUCH_TABLE, _CONFLICT = 1146, 1213
 
 
 def despite_conflicts(write: Callable[[], object]) -> None:
-    """Any account statement in the cluster aborts the transactions on tables of `mysql` that overlap it."""
+    """Repeat a write that conflicts.
+
+    Any account statement in the cluster aborts the transactions on tables of `mysql` that overlap it.
+    """
     for _ in range(100):
         try:
             write()

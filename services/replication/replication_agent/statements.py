@@ -42,7 +42,10 @@ def words(statement: str, sql_mode: str = "") -> Iterator[str]:
 
 
 def decoded(statement: bytes) -> str:
-    """A statement is logged in its client's character set, which is nearly always UTF-8 or latin1."""
+    """Decode a logged statement.
+
+    A statement is logged in its client's character set, which is nearly always UTF-8 or latin1.
+    """
     return statement.decode(errors="surrogateescape").translate(_LATIN1)
 
 

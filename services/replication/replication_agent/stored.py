@@ -30,7 +30,10 @@ class Events(TypedDict):
 
 
 class Repair(TypedDict):
-    """tables: each as database and name. compares: afterwards, all that differs is copied too."""
+    """A request to copy tables again.
+
+    tables: each as database and name. compares: afterwards, all that differs is copied too.
+    """
 
     tables: list[list[str]]
     compares: bool

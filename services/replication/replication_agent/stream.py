@@ -1,4 +1,4 @@
-"""What is changed in the source's binary log on its way to the replica.
+"""Rewrites the source's binary log on its way to the replica.
 
 Galera sends DDL to the other members before the replica consults its filters. An account statement, or DDL on
 a routine of another database, would run on all members but the replicating one, or fail there and get members
@@ -58,7 +58,10 @@ def _regrouped(gtid: bytes, flags: int, domain: int | None = None) -> bytes:
 
 
 def _at_last_offset(heartbeat: bytes) -> bytes:
-    """A replica adds up the events' lengths, and stops at a heartbeat whose offset is below that sum."""
+    """Return a heartbeat with the highest possible offset.
+
+    A replica adds up the events' lengths, and stops at a heartbeat whose offset is below that sum.
+    """
     with_checksum = has_checksum(heartbeat)
     event = bytearray(heartbeat[: len(heartbeat) - 4 * with_checksum])
     if any(event[13:17]):  # zero announces a longer offset in the body
@@ -107,7 +110,10 @@ class Query:
         return _sealed(event, self._has_checksum)
 
     def tolerate_options(self) -> None:
-        """A replica ignores unknown table options, such as MySQL's. So must the other members."""
+        """Set IGNORE_BAD_TABLE_OPTIONS in the event's SQL mode.
+
+        A replica ignores unknown table options, such as MySQL's. So must the other members.
+        """
         head = bytearray(self._head)
         if len(head) > _SQL_MODE_AT + 8 and head[_SQL_MODE_AT] == _SQL_MODE_CODE:
             head[_SQL_MODE_AT + 1] |= _IGNORE_BAD_TABLE_OPTIONS

@@ -19,7 +19,10 @@ def log_line(text: str) -> None:
 
 @contextmanager
 def in_control(config: Config) -> Iterator[None]:
-    """The daemon and the commands take turns with the replica threads. The lock ends with its process."""
+    """Hold the lock by which the daemon and the commands take turns with the replica threads.
+
+    It ends with its process.
+    """
     with (config.run_dir / "lock").open("a") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         yield
@@ -39,10 +42,10 @@ class Timer:
         return True
 
     def back_off(self) -> None:
-        """The period begins now, and the next is twice as long, up to an hour."""
+        """Start a period now, and double the following one, up to an hour."""
         self.restart()
         self._seconds = min(2 * self._seconds, 3600)
 
     def restart(self) -> None:
-        """The period begins now."""
+        """Start a period now."""
         self._next = time.monotonic() + self._seconds

@@ -1,4 +1,4 @@
-"""What the binary log does not carry, and the position from which any member can resume."""
+"""Copies what the binary log does not carry, and records the position from which any member can resume."""
 
 from contextlib import ExitStack, suppress
 from dataclasses import asdict
@@ -168,7 +168,10 @@ def catch_up(
 
 
 def _mark(member: Server, position: Position) -> None:
-    """Writing the value that a row already has would leave no marker in the binary log."""
+    """Write the position into the checkpoint table.
+
+    Writing the value that a row already has would leave no marker in the binary log.
+    """
     if position.file:
         statement = f"REPLACE INTO {CHECKPOINT} VALUES (1, ''), (1, %s)"
         despite_conflicts(lambda: member.rows(statement, str(position)))
@@ -208,7 +211,10 @@ def _exact_position(config: Config, source: Server, member: Server, state: State
 
 
 def _require_own_writes(source: Server, member: Server, gtids: str) -> None:
-    """A replica skips transactions with its own server id, so the source cannot give them back."""
+    """Refuse a source that has writes which this cluster made and has lost.
+
+    A replica skips transactions with its own server id, so the source cannot give them back.
+    """
     ours = by_domain(source.value("SELECT @@gtid_binlog_pos")).get(own_domains(member)[0], "")
     if not has_reached(gtids, ours):
         message = (

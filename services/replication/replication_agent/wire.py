@@ -1,4 +1,4 @@
-"""Results and binary log events as the server sends them.
+"""Reads results and binary log events in the form in which the server sends them.
 
 PyMySQL takes several microseconds for a row, which would limit the speed of a copy, and it cannot read a
 binary log. This is the only module that uses its internals.
@@ -75,7 +75,7 @@ def reconnect(server: Server) -> None:
 
 
 def keep_alive(server: Server) -> None:
-    """Without a limit for answers, this is how a session notices that its server is gone."""
+    """Enable TCP keepalive, by which a session without a read timeout notices that its server is gone."""
     for option, value in _KEEPALIVE.items():
         _internals(server)._sock.setsockopt(socket.IPPROTO_TCP, option, value)
 

@@ -44,7 +44,10 @@ class Zones:
 
 
 def read_zones(source: Server, member: Server) -> Zones:
-    """Zones count as the same if their offsets are."""
+    """Return the source's time zones as the members can name them.
+
+    Zones count as the same if their offsets are.
+    """
     name = member.variables["time_zone"]
     theirs, machine, default = offsets(source, SYSTEM), offsets(member, SYSTEM), offsets(member, name)
     names = {name, *[SYSTEM] * (machine == default), *["UTC"] * (not any(default))}
