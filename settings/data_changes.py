@@ -24,7 +24,10 @@ _SWITCHED_OFF = {
 
 @dataclass(frozen=True)
 class Loss:
-    """text: what a change does. remedy: what to do instead, if the change is refused."""
+    """A change that deletes data.
+
+    text: what it does. remedy: what to do instead, if the change is refused.
+    """
 
     text: str
     remedy: str = ""
@@ -183,7 +186,7 @@ def _monitoring(before: Facts, after: Facts) -> Iterator[Loss]:
 
 
 def _lowered(section: str, before: Facts, after: Facts, what: str) -> Iterator[Loss]:
-    """Every number among these facts is a retention limit."""
+    """Yield a loss for each lowered limit. Every number among these facts is a retention limit."""
     for key, limit in after.items():
         if isinstance(limit, int) and limit < before.get(key, 0):
             yield Loss(f"{section}.{key} {limit} instead of {before[key]} deletes older {what}")

@@ -1,4 +1,4 @@
-"""Defaults of `database.tls`: the modes that the members already run, or those for a new stack.
+"""Chooses the defaults of `database.tls`: the modes that the members already run, or those for a new stack.
 
 As with images (`settings/running.py`), a stack without TLS keeps running without it: the first member to
 restart with TLS could not reach the others.

@@ -1,4 +1,4 @@
-"""What changing each key does to a running stack. The manual's references are generated from it.
+"""Declares what changing each key does to a running stack. The manual's references are generated from it.
 
 Every key is listed by name, under the worst that a change of it can do. The list is by path and not on the
 fields, because sections share fields whose effects differ, such as `backup.to` and `backup.restoreFrom`.
@@ -9,7 +9,7 @@ from enum import StrEnum
 
 
 class Effect(StrEnum):
-    """From the mildest to the most severe."""
+    """What changing a key does, from the mildest effect to the most severe."""
 
     LIVE = "live"
     RESTART = "restart"
@@ -27,7 +27,7 @@ class Rule:
 
 
 def _rule(effect: Effect, text: str, *groups: str) -> Rule:
-    """Each group is a section, a colon, and names in that section."""
+    """Return a rule for groups of keys. Each group is a section, a colon, and names in that section."""
     parts = [group.split(":") for group in groups]
     return Rule(effect, text, tuple(f"{above}.{name}" for above, names in parts for name in names.split()))
 

@@ -1,4 +1,4 @@
-"""What a stack remembers of its existing servers, and the numbers that it has given them.
+"""The records that a stack keeps of its existing servers, and the numbers that it has given them.
 
 A server's number names its member and the services beside it, and orders the servers. It comes from the
 state, never from the list, so that reordering the list or removing an entry moves nothing.

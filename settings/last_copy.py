@@ -27,13 +27,16 @@ class Volatile:
 
 
 def ephemeral_database(servers: Iterable[str]) -> Volatile:
-    """Members on one server count once, because a restart of Docker stops them together."""
+    """Describe an ephemeral database.
+
+    Members on one server count once, because a restart of Docker stops them together.
+    """
     holders = frozenset(servers)
     return Volatile(kind="database", name="the ephemeral database", servers=holders, copies=len(holders))
 
 
 def memory_namespace(name: str, servers: Iterable[str], replication_factor: int) -> Volatile:
-    """An Aerospike namespace with `storage: memory`."""
+    """Describe an Aerospike namespace with `storage: memory`."""
     holders, words = frozenset(servers), f"Aerospike's in-memory namespace {name}"
     copies = min(len(holders), replication_factor)
     return Volatile(kind="aerospike", name=words, servers=holders, copies=copies)
@@ -41,13 +44,19 @@ def memory_namespace(name: str, servers: Iterable[str], replication_factor: int)
 
 @dataclass(frozen=True)
 class Verdict:
-    """lost: the data that the restart could delete, in words; empty if it is safe."""
+    """Whether a restart is safe.
+
+    lost: the data that the restart could delete, in words; empty if it is safe.
+    """
 
     lost: str
 
     @property
     def refusal(self) -> str:
-        """The rest of a sentence about the restart; empty if it is safe, or the operator accepts the loss."""
+        """Return why the restart is refused, as the end of a sentence.
+
+        The result is empty if it is safe, or if the operator accepts the loss.
+        """
         if not self.lost or is_forced():
             return ""
         override = f"{RESTART_VARIABLE}={RESTART_ANYWAY}"

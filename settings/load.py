@@ -1,4 +1,4 @@
-"""Reading the stack configuration inside a Pulumi program."""
+"""Reads the stack configuration inside a Pulumi program."""
 
 import os
 from collections.abc import Mapping, Sequence
@@ -75,7 +75,10 @@ def load(
 
 
 def _refuse_another_file(raw: dict[str, Any], stack: str, root: Path) -> None:
-    """Pulumi does not tell the program about `--config-file`, so the file is recognised by its content."""
+    """Refuse another stack's config file.
+
+    Pulumi does not tell the program about `--config-file`, so the file is recognised by its content.
+    """
     if raw and not any(holds(file, raw) for file in root.glob(f"Pulumi.{stack}.y*ml")):
         for other in (file for file in sorted(root.glob("Pulumi.*.y*ml")) if holds(file, raw)):
             message = f"{other.name} is not applied to stack {stack}; correct --stack or --config-file"

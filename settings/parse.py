@@ -1,4 +1,4 @@
-"""From the raw stack configuration to `Settings`, or to the list of everything that is wrong with it."""
+"""Parses the raw stack configuration into `Settings`, or into the list of all its problems."""
 
 from collections.abc import Collection, Mapping, Sequence
 from datetime import date

@@ -1,4 +1,4 @@
-"""Which of Alertmanager's receivers each configured address gets."""
+"""Chooses the kind of Alertmanager receiver for each configured address."""
 
 import re
 from dataclasses import dataclass
@@ -25,7 +25,10 @@ _CHATS: tuple[tuple[Kind, str], ...] = (
 
 @dataclass(frozen=True, kw_only=True)
 class Receiver:
-    """key: below `monitoring.alerts`. url and routing_key are secrets; only PagerDuty has the latter."""
+    """A receiver of alerts.
+
+    key: below `monitoring.alerts`. url and routing_key are secrets; only PagerDuty has the latter.
+    """
 
     key: str
     kind: Kind

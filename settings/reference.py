@@ -44,7 +44,7 @@ def markdown() -> str:
 
 
 def _listed(keys: tuple[str, ...]) -> str:
-    """Of the keys of one section, only the first has its whole path."""
+    """Format keys as a list. Of the keys of one section, only the first has its whole path."""
     groups = []
     for above, (first, *others) in groupby(keys, lambda key: key.rpartition(".")[0]):
         names = [first, *(key.removeprefix(f"{above}.") for key in others)]

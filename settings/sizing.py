@@ -57,7 +57,10 @@ def environment(config: StackConfig, measured: Mapping[str, Hardware] | None = N
 
 
 def _derived(config: StackConfig, pool: int, measured: Mapping[str, Hardware]) -> dict[str, int]:
-    """Sizes are also bounded by the buffer pool: a small one says that the server is not ours alone."""
+    """Return the derived sizes.
+
+    They are also bounded by the buffer pool, since a small pool suggests a shared server.
+    """
     database = config.database
     servers = [
         (measured.get(carrier.server.name) or ordered_hardware(config, carrier.server), carrier.members)

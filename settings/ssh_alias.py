@@ -1,4 +1,4 @@
-"""The entry for `servers.existing` that says what ~/.ssh/config says about a host. Logins never read it."""
+"""Suggests an entry for `servers.existing` from a host in ~/.ssh/config, which logins never read."""
 
 import json
 import re
@@ -15,7 +15,9 @@ _IDENTITY = ("user", "identityfile")
 
 
 def alias_advice(entry: ExistingServer, *, is_unreachable: bool) -> str:
-    """What to write instead of an entry whose login has failed; empty if ~/.ssh/config has nothing to add."""
+    """Return what to write instead of an entry whose login has failed; empty if ~/.ssh/config has nothing to
+    add.
+    """
     config = Path.home() / ".ssh" / "config"
     keys = _ROUTE if is_unreachable else (*_ROUTE, *_IDENTITY)
     with suppress(OSError, subprocess.SubprocessError, KeyError):
@@ -57,13 +59,13 @@ def _jump_host(jump: str, config: Path) -> str:
 
 
 def _differences(host: str, config: Path) -> set[str]:
-    """The settings of a login that the file changes."""
+    """Return the settings of a login that the file changes."""
     with_file, without = _resolved(host, config), _resolved(host, Path("/dev/null"))
     return {key for key in (*_ROUTE, *_IDENTITY) if with_file.get(key) != without.get(key)}
 
 
 def _resolved(host: str, config: Path) -> dict[str, list[str]]:
-    """OpenSSH's settings for a host. It opens no connection."""
+    """Return OpenSSH's settings for a host. It opens no connection."""
     command = ["ssh", "-G", "-F", str(config), "--", host]
     done = subprocess.run(command, input=b"", capture_output=True, timeout=_SECONDS, check=True)
     settings: dict[str, list[str]] = {}

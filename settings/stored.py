@@ -1,4 +1,4 @@
-"""Where and how each service stores its data: as the state shows it, and as the settings ask for it.
+"""Describes where and how each service stores its data, both in the state and in the settings.
 
 The deployed side is read from the services and their files, which the states of all releases contain, also
 after an interrupted run. Only the services that are switched off need a record of their own.
@@ -230,6 +230,8 @@ def _monitoring(state: State) -> Facts:
 
 
 def script_answer(stdout: str) -> str:
-    """The restart key or the UUID that ends a host script's output, without what the login has printed."""
+    """Return the restart key or the UUID that ends a host script's output, without what the login has
+    printed.
+    """
     found = re.search(r"([0-9a-f]{16}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})$", stdout.strip())
     return found[0] if found else stdout.strip()

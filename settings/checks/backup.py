@@ -141,8 +141,9 @@ def _bucket(store: BackupStore, key: str) -> Iterator[Problem]:
 
 
 def _bucket_twice(endpoint: str, name: str, section: str) -> Iterator[Problem]:
-    """restic appends the bucket. With the bucket's own address it creates a repository that it
-    cannot open.
+    """Report an endpoint that already contains the bucket.
+
+    restic appends the bucket. With the bucket's own address it creates a repository that it cannot open.
     """
     url, key = urlsplit(endpoint), f"{section}.endpoint"
     if url.netloc.lower().startswith(f"{name.lower()}.") and "." in (host := url.netloc[len(name) + 1 :]):

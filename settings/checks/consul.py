@@ -51,7 +51,10 @@ def recursors(context: Context) -> Iterator[Problem]:
 
 
 def default_recursors(context: Context) -> Iterator[Problem]:
-    """On Ubuntu an agent sees only the stub of systemd-resolved, which may ask Consul in turn."""
+    """Warn if Consul has no recursors on Ubuntu.
+
+    On Ubuntu an agent sees only the stub of systemd-resolved, which may ask Consul in turn.
+    """
     consul, servers = context.config.consul, context.config.servers.expanded
     if (
         consul.enabled

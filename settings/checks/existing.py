@@ -65,7 +65,7 @@ def _faults(server: ExistingServer, root: Path) -> Iterator[tuple[str, str]]:
 
 
 def _or_alias(text: str, server: ExistingServer) -> str:
-    """An alias need not be a valid DNS name."""
+    """Append advice for a name that is an SSH alias. An alias need not be a valid DNS name."""
     return "; ".join(filter(None, [text, alias_advice(server, is_unreachable=True)]))
 
 
@@ -99,7 +99,7 @@ def repeated(context: Context) -> Iterator[Problem]:
 
 
 def unused_keys(context: Context) -> Iterator[Problem]:
-    """Keys that would have no effect are refused, not ignored."""
+    """Refuse keys that would have no effect on existing servers."""
     config = context.config
     if not context.listed:
         return

@@ -147,7 +147,7 @@ def _is_cut_off(path: Path) -> bool:
 
 
 def _without_database(value: str, declared: list[str]) -> Iterator[Problem]:
-    """Tables without a database need exactly one declared database, which they go into."""
+    """Refuse a script whose tables name no database, unless exactly one database is declared."""
     if len(declared) == 1:
         return
     if declared:
