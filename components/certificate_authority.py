@@ -13,7 +13,7 @@ _LONGEST_NAME = 64
 
 @dataclass(frozen=True, kw_only=True)
 class CertificateAuthorityArgs:
-    """stack_name: appears in the issuer, to distinguish the CAs of several stacks."""
+    """The CA's settings. stack_name: appears in the issuer, to distinguish the CAs of several stacks."""
 
     stack_name: str
 

@@ -25,7 +25,9 @@ _MEMORY_MB = 512
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterChecksArgs:
-    """members: the name that resolves to every member. image: any with Python 3.11 and bash.
+    """The settings of the checks' agent.
+
+    members: the name that resolves to every member. image: any with Python 3.11 and bash.
 
     authority: verifies the members. addresses: those of clients, as checks_agent/addresses.py takes them.
     """
@@ -100,7 +102,10 @@ def _client_addresses(infra: Infrastructure) -> pulumi.Output[str]:
 
 
 def _agents_account(infra: Infrastructure, galera: Cluster) -> DatabaseUser:
-    """The backup and replication agents use it too. It keeps the old password while the members restart."""
+    """Declare the database account of the checks, backup and replication agents.
+
+    It keeps the old password while the members restart.
+    """
     port = infra.settings.database.port
     args = DatabaseUserArgs(
         members=[

@@ -36,7 +36,10 @@ class RestartWatch:
     by_docker: bool = False
 
     def restarts(self, *specs: SwarmServiceArgs) -> pulumi.Output[bool]:
-        """The services must wait for this output, which fails with RunError if their restart is refused."""
+        """Return whether this run restarts any of the services.
+
+        The services must wait for this output, which fails with RunError if their restart is refused.
+        """
 
         def judge(digests: Mapping[str, str]) -> bool:
             differs = any(self.state.spec_digest(name) not in (None, new) for name, new in digests.items())
@@ -47,7 +50,7 @@ class RestartWatch:
         return pulumi.Output.all(**{spec.service_name: spec_digest(spec) for spec in specs}).apply(judge)
 
     def guarding(self, spec: SwarmServiceArgs, check_copies: Callable[[], None]) -> SwarmServiceArgs:
-        """The service with the same guards before a restart that its digest does not show."""
+        """Return the spec with the same guards for a restart that its digest does not show."""
 
         def before_repair() -> None:
             self.guard(f"restarts {self.subject} to restore its definition", "restore that by hand")
@@ -88,7 +91,10 @@ def ephemeral_members(settings: Settings) -> RestartWatch | None:
 
 
 def aerospike_nodes(settings: Settings) -> RestartWatch:
-    """A namespace that is or will be in memory survives a rolling restart only with two copies throughout."""
+    """Return the guard for restarts of Aerospike's nodes.
+
+    A namespace that is or will be in memory survives a rolling restart only with two copies throughout.
+    """
     state = State(settings.deployed)
     before = state.running.get("aerospike", {}).get("namespaces", {})
     servers = [server.name for server in settings.servers[: len(state.all(":JoinedNode"))]]
@@ -138,7 +144,10 @@ def _resized(state: State, servers: Iterable[Server]) -> list[str]:
 
 
 def _restarting_docker(settings: Settings, servers: Iterable[Server]) -> list[str]:
-    """Datacenter and instance type become labels, which Docker reloads without a restart."""
+    """Return the servers on which this run restarts Docker.
+
+    Datacenter and instance type become labels, which Docker reloads without a restart.
+    """
     state = State(settings.deployed)
     return [
         server.name

@@ -1,4 +1,4 @@
-"""What `deploy` returns to a user's program: the infrastructure, and the way into the database."""
+"""The result of `deploy` for a user's program: the infrastructure, and access to the database."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields, replace
@@ -100,7 +100,7 @@ class Deployment(Infrastructure):
 
     @property
     def after_database(self) -> pulumi.ResourceOptions:
-        """Act like `on_swarm`, for a service that must not start or change before its login works."""
+        """Return `on_swarm`, extended for a service that must not start or change before it can log in."""
         waiting = pulumi.ResourceOptions(depends_on=[self.database.ready])
         return pulumi.ResourceOptions.merge(self.on_swarm, waiting)
 

@@ -44,7 +44,9 @@ class ServiceHost:
 
 @dataclass(frozen=True, kw_only=True)
 class Infrastructure:
-    """Passed to each service's `declare_…` function. `deploy` returns it as a `Deployment`.
+    """The servers, swarm and network, as passed to each `declare_…` function.
+
+    `deploy` returns it as a `Deployment`.
 
     servers: in the order of the configuration, like `swarm.nodes`.
     on_swarm: resource options with the Docker provider, for every Docker object.
@@ -127,7 +129,10 @@ class Infrastructure:
         ).reference
 
     def _pin_private(self, name: str, image: str) -> pulumi.Output[str]:
-        """The swarm has no account, so each server pulls the image first: by digest, since tags move."""
+        """Pin an image of a private registry.
+
+        The swarm has no account, so each server pulls the image first: by digest, since tags move.
+        """
         reference = self._pin(name, image, self._pull(f"{name}-tag", image, self.servers[0]))
         pulls = [self._pull(f"{name}-{server.hostname}", reference, server) for server in self.servers]
         # A URN waits for its resource. Unlike an ID, it is known in the preview that adds a server.

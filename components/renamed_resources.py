@@ -23,7 +23,8 @@ _GUARDED_TYPES = re.compile(
 def rename_check(
     settings: Settings, new_name: str, undeclared: Collection[str]
 ) -> pulumi.ResourceOptions | None:
-    """Options that hold a new resource back until the program has declared all others, and then check it.
+    """Return options that delay a new resource until all others are declared, and then refuse it if the state
+    has it under another name.
 
     new_name: the resource's types and name. undeclared: those of the state that the program has not declared
     yet; it shrinks as the program goes on. With unchanged settings, only a rename makes one resource appear

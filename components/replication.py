@@ -29,7 +29,9 @@ _MEMORY_MB = 512
 
 @dataclass(frozen=True, kw_only=True)
 class ReplicationArgs:
-    """hosts, members: the members' servers and names, in order. image: any with Python 3.11 and bash.
+    """The replication agents' settings.
+
+    hosts, members: the members' servers and names, in order. image: any with Python 3.11 and bash.
 
     authority: the CA certificate of the members. declared: the accounts of `database.users`, as `user@host`.
     domain: the GTID domain that the members are configured with. absent: permanently lost members.

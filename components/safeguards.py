@@ -1,4 +1,4 @@
-"""What makes plain Pulumi as safe as our commands: the lock, and refusals of replacements and destroys."""
+"""Makes plain Pulumi as safe as our commands: takes the lock, and refuses replacements and destroys."""
 
 import json
 import os

@@ -27,7 +27,7 @@ class SshKeyFileError(Exception):
 
 
 def key_pair(path: Path, comment: str) -> SshKeyPair:
-    """Read the key pair, making it first where there is none (mode 0600; RSA where the name says so).
+    """Read the key pair, or create it with mode 0600. It is an RSA key if the file's name contains `rsa`.
 
     Raises SshKeyFileError when the file is not a private key in OpenSSH's form without a passphrase.
     """

@@ -83,6 +83,9 @@ def _without_dependencies(content: pulumi.Output[str]) -> pulumi.Output[str]:
 
 
 def _named(name: str, text: str, salt: str) -> str:
-    """Docker allows 64 characters in the name of a config or secret; 12 of them are the digest."""
+    """Return the name with a digest of the content.
+
+    Docker allows 64 characters, of which the digest takes 12.
+    """
     digest = hmac.new(salt.encode(), text.encode(), hashlib.sha256).hexdigest()[:12]
     return f"{name[:51]}-{digest}"

@@ -151,7 +151,10 @@ class Aerospike(pulumi.ComponentResource):
     def _copies_check(
         self, host: ServiceHost, spec: SwarmServiceArgs, before: Sequence[pulumi.Resource]
     ) -> NodeCopies:
-        """Nodes that this run adds or removes may be missing, as long as a second node is there."""
+        """Declare the check that the cluster is complete before a node restarts.
+
+        Nodes that this run adds or removes may be missing, as long as a second node is there.
+        """
         args, node = self._args, spec.service_name
         deployed = args.watch.state.all(":JoinedNode")
         own = deployed.get(f"{node}-joined")
@@ -168,14 +171,20 @@ class Aerospike(pulumi.ComponentResource):
         )
 
     def _arguments(self, node: str) -> Sequence[str]:
-        """A node that has started without raising its limit of open files is not restarted to raise it."""
+        """Return the node's command.
+
+        A node that has started without raising its limit of open files is not restarted to raise it.
+        """
         state = self._args.watch.state
         has_run = f"{node}-joined" in state.all(":JoinedNode")
         keeps = has_run and tuple(state.container(node).get("args") or ()) == _OPTIONS
         return _OPTIONS if keeps and not self._args.changes_namespaces else NODE_COMMAND
 
     def _has_metadata_volume(self) -> bool:
-        """Nodes with in-memory namespaces are not restarted to gain it, but keep it once they have it."""
+        """Return whether the nodes get a volume for their metadata.
+
+        Nodes with in-memory namespaces are not restarted to gain it, but keep it once they have it.
+        """
         had_it = bool(self._args.watch.state.last("aerospike").get("hasMetadataVolume"))
         return had_it or all(namespace.storage != "memory" for namespace in self._args.namespaces)
 

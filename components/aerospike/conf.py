@@ -1,4 +1,4 @@
-"""aerospike.conf of one node, for server 7.0 and newer."""
+"""Renders aerospike.conf for one node, for server 7.0 and newer."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -98,7 +98,10 @@ def _sizes(infra: Infrastructure) -> Mapping[str, pulumi.Input[str]]:
 
 
 def _init_scripts(settings: Settings) -> InitScripts:
-    """Scripts get a default database only if exactly one is declared; `settings` refuses any that need it."""
+    """Return the init scripts, with their database and the declared accounts.
+
+    Scripts get a default database only if exactly one is declared; `settings` refuses any that need it.
+    """
     database = settings.database
     declared = [
         (entry.name, entry.charset, entry.effective_collation(database.flavor))

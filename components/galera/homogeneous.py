@@ -72,7 +72,9 @@ class EtcdEndpoint:
 
 @dataclass(frozen=True, kw_only=True)
 class HomogeneousGaleraArgs:
-    """services: the first one bootstraps the cluster. etcd: None for a standalone member.
+    """The settings of a homogeneous cluster.
+
+    services: the first one bootstraps the cluster. etcd: None for a standalone member.
 
     environment: extra variables, which may be Swarm templates.
     ephemeral: set if the deployed members have no volumes.

@@ -37,7 +37,7 @@ HEALTH_PORT = 9200
 
 @dataclass(frozen=True, kw_only=True)
 class GaleraArgs:
-    """hosts: one per member, in order. port: the SQL port on each host.
+    """The settings of an ordered cluster. hosts: one per member, in order. port: the SQL port on each host.
 
     segments: the Galera segment of each host by its name; empty in one datacenter.
     leaving: members that this run removes at its end. Nothing waits for them, since they may be dead.
@@ -227,7 +227,7 @@ class Galera(pulumi.ComponentResource):
 
 
 def cluster_size(checks: Sequence[SyncedMember]) -> pulumi.Output[int]:
-    """Return the cluster size that the readiness checks saw, at most the number of members.
+    """Return the cluster size that the readiness checks found, at most the number of members.
 
     Members are removed only after all checks, so a check may have counted some that are leaving.
     """

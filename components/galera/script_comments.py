@@ -95,7 +95,10 @@ class _Bash:
         self._at += length
 
     def _command_syntax(self) -> bool:
-        """Handles what has a meaning only between commands; False if there is none of it here."""
+        """Handle syntax that has a meaning only between commands.
+
+        Return False if there is none at this position.
+        """
         text, at = self._text, self._at
         if text[at] == "#" and (at == self._escape_end or text[at - 1 : at] in tuple(";&|()<>")):
             message = f"put a space before this comment, or quote the #: {self._line.strip()}#"

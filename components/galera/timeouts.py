@@ -1,4 +1,6 @@
-"""Galera's provider options beyond services/galera/server/server.sh, and watchdogs that follow them."""
+"""Derives Galera's provider options beyond those in server.sh, and the watchdogs' timeouts that depend on
+them.
+"""
 
 from settings import provider_options
 from settings.failure_detection import SILENCE_VARIABLE

@@ -13,13 +13,13 @@ from providers.galera.tls_files import DEMANDED, VERIFIED_BY, WANTED
 from settings.model import database_names
 from settings.renamed import renamed_keyword
 
-#: Where the members look (services/galera/server/tls.sh).
+#: Where the members expect the files (services/galera/server/tls.sh).
 _INSIDE = "/etc/galera-swarm/tls"
 
 
 @dataclass(frozen=True, kw_only=True)
 class MemberTls:
-    """clients, members: the values of `database.tls`.
+    """The members' TLS modes and certificates. clients, members: the values of `database.tls`.
 
     volume: exists on each server. files: its contents by name, all secret. network: the members' network.
     oldest_id: of the CA for traffic between members. ends: the expiry of the members' certificate.

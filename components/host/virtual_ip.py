@@ -17,7 +17,10 @@ CONFIG_PATH = f"/etc/{SERVICE}.conf"
 
 @dataclass(frozen=True, kw_only=True)
 class VirtualIpPlan:
-    """private_ips: of all servers, in order. health_port: where each load balancer answers `/health`."""
+    """The settings of keepalived on one server.
+
+    private_ips: of all servers, in order. health_port: where each load balancer answers `/health`.
+    """
 
     address: str
     private_ips: Sequence[str]

@@ -1,4 +1,6 @@
-"""What `loadBalancer.clientAddress` adds to a load balancer (members: services/galera/routing/balancers.sh).
+"""The load balancer's part of `loadBalancer.clientAddress`.
+
+The members' is services/galera/routing/balancers.sh.
 
 Members need no setting for it, so switching it restarts only the load balancers.
 """

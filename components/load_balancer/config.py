@@ -133,7 +133,9 @@ frontend statistics
 
 
 def _common(plan: BalancerPlan) -> str:
-    """Idle connections live as long as in MariaDB (`wait_timeout`). A stop is short, because
+    """Return the sections that all proxies share.
+
+    Idle connections live as long as in MariaDB (`wait_timeout`). A stop is short, because
     services/load_balancer/serve has let the sessions finish before.
 
     TCP keepalive closes the connections of a dead client after 45 s. A live client's kernel answers it.
@@ -241,7 +243,10 @@ listen writer
 
 
 def _reader(plan: BalancerPlan) -> str:
-    """A consistent hash moves only the clients of a member that leaves or returns."""
+    """Return the proxy for readers.
+
+    A consistent hash moves only the clients of a member that leaves or returns.
+    """
     balance = "source\n    hash-type consistent" if plan.reader_balance == "source" else "leastconn"
     rules, header = client_address.additions(plan.client_address)
     # Not for the images that earlier releases chose, since another configuration restarts running stacks.
@@ -285,7 +290,9 @@ def _members(plan: BalancerPlan, pace: str, with_lua: str = "") -> str:
 
 
 def _site_frontend(image: str) -> str:
-    """From 3.3 on HAProxy refuses a frontend that is named like a backend.
+    """Return the name of the site's frontend.
+
+    From 3.3 on HAProxy refuses a frontend that is named like a backend.
 
     Earlier releases keep the name that running stacks have, since another configuration restarts them.
     """

@@ -191,7 +191,7 @@ def _through(exporter: str, targets: Sequence[Target]) -> dict[str, Any]:
 
 
 def _consistency(targets: Targets) -> dict[str, Any]:
-    """Return what each member knows about lost votes and long DDL.
+    """Return the scrape job for the members' own metrics about lost votes and long DDL.
 
     It labels its metrics with its own name.
     """

@@ -93,7 +93,10 @@ def alertmanager(alerts: Alerts, stack: str) -> str:
 
 
 def _integration(receiver: Receiver, stack: str) -> dict[str, Any]:
-    """https://prometheus.io/docs/alerting/0.28/configuration/#receiver-integration-settings"""
+    """Return a receiver's settings for Alertmanager.
+
+    See https://prometheus.io/docs/alerting/0.28/configuration/#receiver-integration-settings
+    """
     title, text = f"[{stack}] {_SUBJECT}", _TEXT
     if escape := _ESCAPES.get(receiver.kind):
         escaped = f"{_SUMMARY.removesuffix(' }}')} | {escape} }}}}"

@@ -23,7 +23,10 @@ from settings.renamed import renamed_keyword
 
 @dataclass(frozen=True, kw_only=True)
 class Trial:
-    """image: Prometheus, by digest. done: the checks that any change of a member must depend on."""
+    """The validation of the monitoring settings.
+
+    image: Prometheus, by digest. done: the checks that any change of a member must depend on.
+    """
 
     image: pulumi.Output[str]
     done: Sequence[pulumi.Resource]

@@ -77,7 +77,10 @@ class Dialer:
     is_starting: bool = False
 
     def enter(self, entry: ExistingServer, recorded: Login | None) -> tuple[Login, Session]:
-        """Log in as the entry says. recorded: how that was done last time. Raises ContactError."""
+        """Log in with the entry's settings.
+
+        `recorded` is the login that worked last time. Raises ContactError.
+        """
         try:
             return self._enter(entry, recorded)
         except ContactError as exc:
@@ -230,7 +233,7 @@ def _cannot_run(name: str, login: Login, reason: str) -> Finding:
 
 
 def _forwards(session: Session, ssh_port: int) -> bool:
-    """SQL travels through SSH channels to local ports."""
+    """Return whether the SSH daemon allows port forwarding, through which SQL reaches the members."""
     try:
         session.open_channel("127.0.0.1", ssh_port).close()
     except UnreachableError as exc:

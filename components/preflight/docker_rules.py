@@ -45,7 +45,9 @@ def engine(server: Contact, settings: Settings, *, is_new: bool) -> Iterator[Fin
 
 
 def _startup(server: Contact) -> Iterator[Finding]:
-    """A new server's Docker starts at boot. It enables forwarding only when it starts."""
+    """Check that Docker starts at boot, and that nothing later switches off the IP forwarding that it
+    enables.
+    """
     if server.facts.one("at-boot") == "disabled":
         problem, fix = "it is disabled, so it does not start after a reboot", "run `systemctl enable docker`"
         yield Finding(server.name, "Docker", problem, fix, is_warning=True)

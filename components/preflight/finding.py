@@ -1,4 +1,4 @@
-"""What a check found, and the one message that lists all of it."""
+"""A finding of the preflight, and the message that lists all findings."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

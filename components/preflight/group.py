@@ -234,7 +234,10 @@ class Group:
 
 
 def _encrypted_mounts(server: Contact | None, before: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
-    """`version` rises whenever Docker would not wait for one of them, so that `up` sets the wait up again."""
+    """Return the encrypted mounts to record.
+
+    `version` rises whenever Docker would not wait for one of them, so that `up` sets the wait up again.
+    """
     if server is None:
         return before
     paths = list(server.facts.all("encrypted-mount"))

@@ -17,7 +17,10 @@ _FIXES = {
 
 
 def tried_with_openssh(server: Contact, root: Path, *, is_new: bool) -> Contact:
-    """Return the server with a tunnel in its login where it needs one, or with why OpenSSH fails."""
+    """Test the login with OpenSSH.
+
+    Return the server with a tunnel in its login if it needs one, or with the failure.
+    """
     login, tunnel_failure = server.login, ""
     if tunnel := login.tunnel or server.limited_at:
         if not (tunnel_failure := _failure(replace(login, tunnel=tunnel), root)):

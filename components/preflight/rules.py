@@ -106,7 +106,10 @@ def data_disk(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
 
 
 def host_keys(server: Contact, *, is_new: bool) -> Iterator[Finding]:
-    """Pulumi's command plugin verifies an RSA key only with SHA-1, which OpenSSH 8.8 and newer refuse."""
+    """Report RSA host keys.
+
+    Pulumi's command plugin verifies an RSA key only with SHA-1, which OpenSSH 8.8 and newer refuse.
+    """
     for login in (server.login, server.login.jump):
         if login and (login.host_key or "").startswith("ssh-rsa "):
             problem = f"{login} is known by an RSA host key, with which servers cannot be prepared"
@@ -117,7 +120,7 @@ def host_keys(server: Contact, *, is_new: bool) -> Iterator[Finding]:
 
 
 def locked_disk(server: Contact) -> Finding | None:
-    """Docker waits for an encrypted filesystem, so every call would hang."""
+    """Report an encrypted filesystem that Docker is waiting for, since every call to Docker would hang."""
     facts = server.facts
     awaited = ", ".join(facts.all("awaited-mount"))
     if not awaited or not (facts.all("encrypted-mount") or facts.one("encrypted-disk")):
@@ -140,7 +143,7 @@ def unmounted(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
 
 
 def unguarded(server: Contact) -> Iterator[Finding]:
-    """Docker will wait for each encrypted filesystem at the next boot."""
+    """Report encrypted filesystems that Docker would not wait for at the next boot."""
     if paths := ", ".join(server.facts.all("unguarded-mount")):
         problem = f"after a reboot Docker would not wait properly for {paths}"
         yield Finding(server.name, "disk", problem, "run `galera-swarm up`")
@@ -190,7 +193,7 @@ def routes(server: Contact, settings: Settings) -> Iterator[Finding]:
 
 
 def public_by_default(server: Contact, chosen: str, settings: Settings) -> Iterator[Finding]:
-    """Check that a new server without privateIp takes no public address while it has a private one.
+    """Check that a new server without privateIp would not use a public address although it has a private one.
 
     A stack that runs on public addresses goes on so.
     """
@@ -244,7 +247,10 @@ def unchanged(server: Contact, record: Mapping[str, Any], disk: DiskPlan) -> Ite
 
 
 def shared_users(server: Contact) -> Iterator[Finding]:
-    """A process can read the files of a container through /proc if both have the same uid and gid."""
+    """Warn of users on the server that share a container's uid and gid.
+
+    A process can read the files of a container through /proc if both have the same uid and gid.
+    """
     in_containers = {line.partition(" ")[0] for line in server.facts.all("container-user")}
     for kind in ("account", "process"):
         for ids, _, name in (line.partition(" ") for line in server.facts.all(f"host-{kind}")):

@@ -123,7 +123,7 @@ def survey_ordered(
 
 
 def _diagnosed(group: Group, deployed: Sequence[Contact], diagnose: Diagnose) -> list[Finding]:
-    """The diagnosis comes first, and replaces a finding that has the same words."""
+    """Return the diagnosis of the deployed servers, and then the other findings that do not repeat it."""
     found = list(diagnose({server.name: server.session for server in deployed}))
     known = {(finding.server, finding.problem) for finding in found}
     return found + [new for new in group.findings(thorough=True) if (new.server, new.problem) not in known]

@@ -1,4 +1,4 @@
-"""Whether the servers' network carries `loadBalancer.virtualIp`."""
+"""Checks that the servers' network can carry `loadBalancer.virtualIp`."""
 
 from collections.abc import Mapping, Sequence
 
