@@ -1,4 +1,4 @@
-"""The accounts that a stack needs on each MariaDB member: reads them, and says what is wrong with them."""
+"""Reads the accounts that a stack needs on each MariaDB member, and reports what is wrong with them."""
 
 import re
 import shlex
@@ -41,7 +41,10 @@ _GRANTS = """IF EXISTS (SELECT 1 FROM information_schema.user_privileges
 
 
 class Account(NamedTuple):
-    """name: USER@HOST. secret: the member's secret that it logs in with, if any."""
+    """An account that the stack needs.
+
+    name: USER@HOST. secret: the member's secret that it logs in with, if any.
+    """
 
     name: str
     needed_by: str
@@ -70,7 +73,7 @@ _MONITORING = Account(f"{MONITORING_USER}@%", "metrics", "", {})
 
 @dataclass(frozen=True, kw_only=True)
 class Inventory:
-    """What one member has. failure: why it could not be read; only `refusals` is known then.
+    """The accounts of one member. failure: why they could not be read; only `refusals` is known then.
 
     accounts: the state of each, as _READ names it. refusals: the SQL error for each login that was refused.
     policies: password plugins that refuse the hashes with which `up` sets passwords.
@@ -96,7 +99,10 @@ class Inventory:
         return (*OWN, *[_AGENT] * has_agent, *[_MONITORING] * (_MONITORING.name in self.accounts))
 
     def has_database(self, name: str) -> bool:
-        """With lower_case_table_names, the case does not matter."""
+        """Return whether a database of that name exists.
+
+        With lower_case_table_names, the case does not matter.
+        """
         return name in self.databases or self.databases.get(name.lower(), "0") != "0"
 
     def lacks(self, name: str, wanted: Grants) -> str:

@@ -28,7 +28,7 @@ class AlertmanagerError(ToolError):
 
 @dataclass(frozen=True, kw_only=True)
 class Alertmanager:
-    """Every method raises AlertmanagerError."""
+    """A client for Alertmanager's API. Every method raises AlertmanagerError."""
 
     server: Session
     port: int
@@ -75,7 +75,10 @@ def alertmanager_on(server: Session, outputs: Outputs) -> Alertmanager:
 
 
 def server_time(server: Session) -> int:
-    """Alertmanager judges times by this clock, and the workstation's may differ. Raises SshError."""
+    """Return the server's time, by which Alertmanager judges; the workstation's may differ.
+
+    Raises SshError.
+    """
     return int(server.must("date +%s", doing="reading the clock", timeout_seconds=_SECONDS))
 
 

@@ -57,7 +57,9 @@ class Incident:
 
 @dataclass(frozen=True, kw_only=True)
 class Findings:
-    """Up to 0.3.0 the oldest member compared schemas; now cluster-checks does.
+    """A member's recorded comparisons and incidents.
+
+    Up to 0.3.0 the oldest member compared schemas; now cluster-checks does.
 
     compared_at, compared: when it last did, and whom.
     failure: why its latest attempt did not complete.
@@ -71,7 +73,10 @@ class Findings:
 
 
 def parse_findings(lines: Iterable[str]) -> Findings:
-    """Lines of a kind that this release does not know are skipped."""
+    """Parse a member's recorded comparisons and incidents.
+
+    Lines of a kind that this release does not know are skipped.
+    """
     compared_at, compared, failure = None, "", ""
     differences, incidents = [], []
     for line in lines:

@@ -13,7 +13,9 @@ from tools.errors import ToolError
 
 @dataclass(frozen=True, kw_only=True)
 class Declared:
-    """services: the number of containers of each; 0 if the swarm decides. users: by USER@HOST.
+    """The services, users and databases in a state.
+
+    services: the number of containers of each; 0 if the swarm decides. users: by USER@HOST.
 
     urns: the resources of each service and user. failure: why the state could not be read.
     definitions: each service's outputs. Like `recorded_databases`, it omits what a refresh found gone.
@@ -53,7 +55,10 @@ def read_declared(stack: DeployedStack) -> Declared:
 
 
 def declared_in(resources: Sequence[Mapping[str, Any]]) -> Declared:
-    """A refresh drops what is missing from the state, but leaves a service's component and the outputs."""
+    """Return the Docker objects that a state declares.
+
+    A refresh drops what is missing from the state, but leaves a service's component and the outputs.
+    """
     found, parents = (
         Declared(),
         {resource.get("parent") for resource in resources if resource["type"].startswith("docker:")},

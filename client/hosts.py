@@ -62,7 +62,7 @@ class Host:
     def openssh(
         self, command: str | None, *, terminal: bool = False, umask: bool = True
     ) -> Iterator[list[str]]:
-        """A command line that runs a bash command as root, or opens the login shell without one.
+        """Yield a command line that runs a bash command as root, or opens the login shell for None.
 
         It uses only the stack's login and the recorded host key, and is valid inside the block.
         umask: false to keep the login's.

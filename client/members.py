@@ -80,7 +80,10 @@ class Answer:
         return by_seniority(self.facts.get("view_now", "").partition(" ")[2])
 
     def report(self, name: Literal["reason", "incident"]) -> Report | None:
-        """Why it does not serve now, or its last incident. Members of earlier releases report neither."""
+        """Return why the member does not serve now, or its last incident.
+
+        Members of earlier releases report neither.
+        """
         return parse_report(line) if (line := self.facts.get(name)) else None
 
     @property

@@ -147,7 +147,7 @@ class WordPress(TypedDict, total=False):
 
 
 class Outputs(TypedDict, total=False):
-    """All are missing before the first successful `up`."""
+    """The stack's outputs. All are missing before the first successful `up`."""
 
     servers: list[Server]
     swarm: Swarm

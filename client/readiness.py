@@ -1,4 +1,4 @@
-"""Whether a stack can spare a server: `status` finds it out, and `patch` acts on it."""
+"""Describes whether a stack can spare a server. `status` determines it, and `patch` acts on it."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -9,7 +9,7 @@ from client.outputs import Outputs
 
 @dataclass(frozen=True, kw_only=True)
 class Readiness:
-    """obstacles: why no further server may be taken out now.
+    """Whether the stack can spare a server. obstacles: why no further server may be taken out now.
 
     writer, virtual_ip: the servers that have them. worked: members' starts, and their last progress.
     """

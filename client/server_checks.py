@@ -12,7 +12,10 @@ _BROKEN, _PROBLEM, _WARNING = Severity.BROKEN, Severity.PROBLEM, Severity.WARNIN
 
 @dataclass(frozen=True)
 class Check:
-    """find: returns the finding, or an empty text. The remedy shows whether `up` repairs it."""
+    """One check of a server.
+
+    find: returns the finding, or an empty text. The remedy shows whether `up` repairs it.
+    """
 
     topic: str
     find: Callable[[Server], str]

@@ -8,7 +8,7 @@ from services.backup.backup_agent.clocks import RUNBOOK, TOLERANCE
 
 
 class Clock(NamedTuple):
-    """ahead: the seconds by which a server's clock is ahead of this machine's."""
+    """One server's clock. ahead: the seconds by which a server's clock is ahead of this machine's."""
 
     server: str
     ahead: float

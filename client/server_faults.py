@@ -21,7 +21,7 @@ __all__ = ["PATCHING_LABEL", "RUNBOOK", "Diagnosis", "Fault", "Remedy", "needs_r
 
 @dataclass(frozen=True)
 class Diagnosis:
-    """surveys: of the servers that answered, by name."""
+    """The result of checking all servers. surveys: of the servers that answered, by name."""
 
     outputs: Outputs
     surveys: Mapping[str, Survey]

@@ -1,4 +1,4 @@
-"""The terms of a server's diagnosis: what a check sees, how grave its finding is, and what ends it."""
+"""The types of a server's diagnosis: the input of a check, the severity of its finding, and the remedy."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ _BOOT = "docs/runbooks/servers.md#a-server-would-not-return-after-a-reboot"
 
 
 class Severity(Enum):
-    """`status` and `doctor` exit with 2 for all but a warning."""
+    """How serious a finding is. `status` and `doctor` exit with 2 for all but a warning."""
 
     #: The server is no working node. Only its first such finding is reported, since it causes the others.
     BROKEN = "broken"
@@ -23,7 +23,7 @@ class Severity(Enum):
 
 
 class Remedy(Enum):
-    """What ends a fault. The value is the advice."""
+    """The action that ends a fault. The value is the advice for the user."""
 
     UP = "Run `galera-swarm up`."
     RESTART = "Run `galera-swarm up`, which restarts Docker there."
@@ -78,7 +78,7 @@ class Fault:
 
 @dataclass(frozen=True, kw_only=True)
 class Server:
-    """What a check sees of one server.
+    """The facts about one server that a check can use.
 
     has_leader: a manager has listed the swarm. node, tasks: the server's, in that list.
     role, recorded_node: what the stack has declared and recorded.

@@ -18,7 +18,10 @@ _STAYS_OFF = ("disabled", "masked", "enabled-runtime")
 
 
 def awaited_mount(server: Server) -> str:
-    """A data disk that is not encrypted needs no unlocking, and is left to `unusable_disk`."""
+    """Report that Docker waits for a mount.
+
+    A data disk that is not encrypted needs no unlocking, and is left to `unusable_disk`.
+    """
     seen = server.seen
     is_locked = seen.awaited_mounts and (seen.value("encrypted") or not seen.disk)
     return f"Docker waits for {seen.awaited_mounts}" if is_locked else ""
@@ -79,7 +82,10 @@ def _jumps(seen: Survey) -> set[str] | None:
 
 
 def open_firewall(server: Server) -> str:
-    """On an existing server, the stack's table of nft closes the ports by itself."""
+    """Report missing firewall rules.
+
+    On an existing server, the stack's table of nft closes the ports by itself.
+    """
     seen, jumps = server.seen, _jumps(server.seen)
     if jumps is None or not seen.value("closes") or seen.value("table"):
         return ""
@@ -88,7 +94,10 @@ def open_firewall(server: Server) -> str:
 
 
 def missing_chains(server: Server) -> str:
-    """Docker creates them only when it starts. Since release 28, FORWARD leads to DOCKER-FORWARD."""
+    """Report that Docker's iptables chains are missing.
+
+    Docker creates them only when it starts. Since release 28, FORWARD leads to DOCKER-FORWARD.
+    """
     seen, jumps = server.seen, _jumps(server.seen)
     if jumps is None or not seen.local or not seen.value("needs-chains"):
         return ""
@@ -98,7 +107,7 @@ def missing_chains(server: Server) -> str:
 
 
 def no_forwarding(server: Server) -> str:
-    """Docker enables forwarding only when it starts."""
+    """Report that IP forwarding is off. Docker enables forwarding only when it starts."""
     is_off = server.seen.local and server.seen.value("ip-forward") == "0"
     return "net.ipv4.ip_forward is 0, so no client reaches a container" if is_off else ""
 
@@ -119,7 +128,10 @@ def no_return(server: Server) -> str:
 
 
 def _of_units(seen: Survey) -> Iterator[str]:
-    """Docker starts the units that it requires, unless they are masked."""
+    """Yield the faults of systemd's units that would show at the next boot.
+
+    Docker starts the units that it requires, unless they are masked.
+    """
     states = {unit: state for unit, state, *_ in map(str.split, seen.values("unit"))}
     ssh = {state for unit, state in states.items() if unit.startswith("ssh")} - {"alias"}
     for unit, state in states.items():

@@ -118,7 +118,7 @@ def survey(server: Session) -> Survey:
 
 
 def survey_host(server: Session, backups: str = "", *, is_passive: bool = False) -> Survey:
-    """Survey the cheap part, in one command. With `is_passive`, a stopped Docker stays stopped.
+    """Run the cheap part of the survey in one command. With `is_passive`, a stopped Docker stays stopped.
 
     Raises SshError.
     """
@@ -128,7 +128,10 @@ def survey_host(server: Session, backups: str = "", *, is_passive: bool = False)
 
 
 def parse_survey(output: str) -> Survey:
-    """From the output of survey.sh, which has just ended."""
+    """Parse the output of survey.sh.
+
+    Call it as soon as the script has ended, since it compares the clocks.
+    """
     facts: dict[str, list[str]] = {}
     for line in output.split("\n"):
         key, _, value = line.partition("=")

@@ -75,7 +75,7 @@ def no_contact(server: Server) -> str:
 
 
 def lost_task(server: Server) -> str:
-    """The state Accepted normally lasts milliseconds."""
+    """Report a task that is stuck in the state Accepted, which normally lasts milliseconds."""
     lost = (task for task in server.tasks if task.state.startswith("Accepted") and "second" not in task.state)
     return next((f"Docker has lost a task of {task.service} ({task.state})" for task in lost), "")
 

@@ -54,7 +54,10 @@ def _is_hidden(value: Any) -> bool:
 
 
 def _comparable(value: Any, fields: tuple[str, ...]) -> object:
-    """The Docker provider keeps neither the order of lists nor empty values."""
+    """Normalise a value of a service's spec for comparison.
+
+    The Docker provider keeps neither the order of lists nor empty values.
+    """
     if isinstance(value, Mapping):
         value = [f"{name}={text or ''}" for name, text in value.items()]
     if isinstance(value, list) and fields:

@@ -1,4 +1,4 @@
-"""What Pulumi knows about a deployed stack: outputs, configuration and state."""
+"""Reads a deployed stack's outputs, configuration and state from Pulumi."""
 
 import json
 import os

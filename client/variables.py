@@ -47,7 +47,10 @@ _KEYS = {"max_connections": "database.maxConnections", "innodb_buffer_pool_size"
 
 
 class Changed(NamedTuple):
-    """option: the name that sets it in an option file; empty if there is none."""
+    """A global variable that was changed at run time.
+
+    option: the name that sets it in an option file; empty if there is none.
+    """
 
     name: str
     value: str
@@ -55,7 +58,10 @@ class Changed(NamedTuple):
 
 
 def changed_variables(variables: Mapping[str, str], options: Mapping[str, str]) -> tuple[Changed, ...]:
-    """From the rows of READ and OPTIONS. A variable that was set back to its configured value is omitted."""
+    """Return the global variables that were changed at run time, given the rows of READ and OPTIONS.
+
+    A variable that was set back to its configured value is omitted.
+    """
     configured = {
         name.lower().replace("-", "_").removeprefix("loose_"): text for name, text in options.items()
     }
@@ -71,7 +77,10 @@ def changed_variables(variables: Mapping[str, str], options: Mapping[str, str]) 
 
 
 def _normalised(value: str) -> Decimal | frozenset[str]:
-    """An option file has several spellings for a number, a switch or a set."""
+    """Normalise a value for comparison.
+
+    An option file has several spellings for a number, a switch or a set.
+    """
     text = _SWITCHES.get(value.upper(), value.upper())
     if number := _NUMBER.fullmatch(text):
         return Decimal(number[1]) * (1 << 10 * " KMGT".index(number[2] or " "))
@@ -79,7 +88,7 @@ def _normalised(value: str) -> Decimal | frozenset[str]:
 
 
 def variable_warning(changed: Changed, members: Sequence[str]) -> str:
-    """What the change risks, and how to make it last."""
+    """Return a warning that explains what the change risks, and how to make it permanent."""
     value = changed.value
     if not re.fullmatch(r"[\w.,:/+-]+", value):
         value = '"{}"'.format(value.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n"))
