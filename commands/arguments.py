@@ -135,7 +135,10 @@ def _as_option(command: Command, option: Option, value: str) -> list[str]:
 
 
 def _refuse_empty(command: Command, name: str, value: str) -> None:
-    """An empty value usually comes from a script's unset variable, and must not mean the default."""
+    """Refuse an empty value if the command changes anything.
+
+    An empty value usually comes from a script's unset variable, and must not mean the default.
+    """
     if changes_anything(command) and not value.strip():
         message = f"{name} is set but empty; nothing was changed"
         raise ToolError(message, "give it a value, or leave it out")

@@ -1,4 +1,4 @@
-"""How a command and its options are declared."""
+"""The types that declare a command and its options."""
 
 from argparse import Namespace
 from collections.abc import Callable, Mapping, Sequence

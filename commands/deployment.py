@@ -18,7 +18,10 @@ def _up(options: Namespace) -> None:
 
 
 def _review(options: Namespace) -> None:
-    """A rotation deploys the stack file, with whatever else has changed in it."""
+    """Show the pending changes, and ask for confirmation.
+
+    A rotation deploys the stack file, with whatever else has changed in it.
+    """
     from operations.deploy.engine_run import EngineStack
     from operations.lifecycle.up import review, show_repairs
 

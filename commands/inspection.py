@@ -1,4 +1,4 @@
-"""Commands that look at a running stack, or connect to it."""
+"""Commands that inspect a running stack, or connect to it."""
 
 import json
 from argparse import REMAINDER, Namespace

@@ -21,7 +21,7 @@ def run_operation(module: str, names: Mapping[str, str], words: Sequence[str]) -
 
 
 def with_file_option(words: Sequence[str]) -> list[str]:
-    """`operations.etcd` took the snapshot as a positional argument."""
+    """Turn a positional argument into `--file`, since `operations.etcd` took the snapshot as one."""
     return [
         word if not previous or previous == "--stack" or word.startswith("-") else f"--file={word}"
         for previous, word in zip(["", *words], words, strict=False)

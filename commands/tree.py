@@ -42,7 +42,7 @@ ALIASES = {"consent": "force-bootstrap"}
 
 class _Parser(argparse.ArgumentParser):
     def error(self, message: str) -> NoReturn:
-        """argparse would exit with 2, which for `status` means an unhealthy cluster."""
+        """Raise ToolError. argparse would exit with 2, which for `status` means an unhealthy cluster."""
         raise ToolError(message, f"{self.prog} --help")
 
 
@@ -103,7 +103,11 @@ def _values_in(command: Command, words: Sequence[str]) -> list[tuple[Option, str
 
 
 def _parse_with_remainder(command: Command, words: Sequence[str]) -> tuple[argparse.Namespace, list[str]]:
-    """In `ssh db-1 --stack prod uptime` the option is ours: it must never select the wrong stack's server."""
+    """Parse a command that passes its remaining words on.
+
+    In `ssh db-1 --stack prod uptime` the option is still ours, since ignoring it would select the wrong
+    stack's server.
+    """
     ours = list(words[: words.index("--")] if "--" in words else words)
     theirs = list(words[len(ours) + 1 :])
     parser = parser_of(command)

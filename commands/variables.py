@@ -1,4 +1,4 @@
-"""Which `NAME=value` words are environment variables that we, Pulumi or a provider read."""
+"""Recognises the `NAME=value` words that are environment variables which we, Pulumi or a provider read."""
 
 import re
 from difflib import get_close_matches
