@@ -64,7 +64,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def _discard_unwritten() -> None:
-    """At its exit, Python would try a failed write again, and report it with a status of its own."""
+    """Discard output that cannot be written.
+
+    At its exit, Python would try a failed write again, and report it with a status of its own.
+    """
     try:
         print(end="", flush=True)
     except OSError:

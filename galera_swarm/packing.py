@@ -67,7 +67,7 @@ def pack(program: Mapping[str, File], version: str) -> Wheel:
 
 
 def version_ranges(requirements: str) -> list[str]:
-    """The pinned dependencies as ranges, except pip, which only the Pulumi engine needs.
+    """Return the pinned dependencies as ranges, except pip, which only the Pulumi engine needs.
 
     Later versions of the same major release are allowed. Pulumi's SDK ends at the newest tested version,
     because `settings/deployed.py` and `providers/engine_request.py` use its internals.

@@ -162,7 +162,10 @@ def _refuse(place: Path) -> None:
 
 
 def _without_a_record(project: Path) -> NoReturn:
-    """Refuse a project without a record: its old files would all count as the user's, beside the new ones."""
+    """Refuse a project without a record of its files.
+
+    They would all count as the user's, and stay beside the new ones.
+    """
     if (project / ".git").exists() and (project / "requirements-dev.txt").exists():
         message = f"{project} is a clone of the repository, and not a project made by galera-swarm"
         raise CommandError(message, "git pull")

@@ -21,7 +21,10 @@ FOREIGN = "foreign"
 
 @dataclass(frozen=True)
 class Record:
-    """`under_way` is the version of an unfinished update, `converting` the wheel of a conversion."""
+    """A project's version, and the digests of its files.
+
+    `under_way` is the version of an unfinished update, `converting` the wheel of a conversion.
+    """
 
     version: str = ""
     under_way: str = ""

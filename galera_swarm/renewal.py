@@ -66,7 +66,7 @@ class Renewal:
     fates: Mapping[str, Fate]
 
     def paths(self, *fates: Fate) -> list[str]:
-        """Return the files to which one of these happens."""
+        """Return the files that have one of these fates."""
         return [path for path, fate in self.fates.items() if fate in fates]
 
     def unmerged(self) -> list[str]:

@@ -55,6 +55,6 @@ class Pieces(MetadataHookInterface):  # type: ignore[misc]
     """Defines the extra `pieces`, for users' own Pulumi programs."""
 
     def update(self, metadata: dict[str, Any]) -> None:
-        """Derive it from requirements.txt."""
+        """Derive the optional dependencies from requirements.txt."""
         requirements = (Path(self.root) / "requirements.txt").read_text()
         metadata["optional-dependencies"] = {"pieces": packing.version_ranges(requirements)}
