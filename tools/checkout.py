@@ -1,4 +1,4 @@
-"""Where things are, and which versions belong together.
+"""The paths of a project and of our source, and the versions of Pulumi and its plugins.
 
 SOURCE is galera-swarm's code. ROOT is the project: stack files, state, secrets and everything that setup
 installs. They are the same directory in a clone of the repository and in a copied project. A thin project

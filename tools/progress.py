@@ -1,4 +1,4 @@
-"""Progress of long steps: what is done, for how long, how much is left where a usual time is known."""
+"""Shows the progress of long steps: the step, the time so far, and the time left if a usual time is known."""
 
 import threading
 import time
@@ -19,7 +19,7 @@ def print_message(text: str) -> None:
 
 
 def live_line(text: str) -> str:
-    """The words of a line of progress that fit into one row, since only that can be erased again."""
+    """Return the words of a line of progress that fit into one row, since only that can be erased again."""
     columns = device_of().columns - 1
     return wrap(text, columns)[0][:columns]
 

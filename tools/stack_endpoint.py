@@ -1,4 +1,4 @@
-"""Where a stack's servers come from. Unlike `settings`, it loads quickly, and rejects no file."""
+"""Reads a stack's cloud endpoint and key file. Unlike `settings`, it loads quickly and rejects no file."""
 
 import json
 from contextlib import suppress

@@ -71,12 +71,12 @@ def is_new_enough(found: str, wanted: str) -> bool:
 
 
 def should_download(*sites: str) -> bool:
-    """Whether the published programs are to be used: a site answers, and nobody has asked for a build."""
+    """Return whether to use the published programs: a site answers, and no build was requested."""
     return os.environ.get(BUILD_REQUEST) != "1" and any(map(reachable, sites))
 
 
 def download_failure(what: str, cause: object) -> ToolError:
-    """The error for a failed download. A build never takes its place unasked."""
+    """Return the error for a failed download. A build never takes its place unasked."""
     message = f"Pulumi's download site answers, but downloading {what} failed: {cause}"
     remedy = f"run the command again; or set {BUILD_REQUEST}=1 to build a substitute with Go"
     return ToolError(message, remedy)
@@ -84,7 +84,7 @@ def download_failure(what: str, cause: object) -> ToolError:
 
 @functools.cache
 def reachable(url: str) -> bool:
-    """Whether a server answers within a few seconds, even with an error, and no proxy forbids it."""
+    """Return whether a server answers within a few seconds, even with an error, and no proxy forbids it."""
     try:
         with urllib.request.urlopen(url, timeout=_REACHABLE_SECONDS):  # noqa: S310 - constants of ours only
             return True

@@ -95,7 +95,7 @@ def module_directory(module: Path, path: str) -> Path:
 
 
 def require_go() -> None:
-    """Raises ToolError, with the command that provides Go, when there is none or too old a one."""
+    """Raise ToolError, with the command that provides Go, if Go is missing or too old."""
     if shutil.which("go") is None:
         message = "Pulumi cannot be downloaded, and Go, which could build it, is not installed"
         raise ToolError(message, _install_go())

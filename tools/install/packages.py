@@ -1,5 +1,6 @@
-"""Programs of the operating system: found, installed from the distribution when that is possible, or named
-with the one command that provides them."""
+"""Finds the programs that setup needs, and installs them from the distribution or names the command that
+does.
+"""
 
 import os
 import platform
@@ -65,7 +66,9 @@ def install_command(programs: Iterable[str]) -> str:
 
 
 def _debian_packages(programs: Iterable[str]) -> list[str]:
-    """The packages that provide the programs, with the recommended packages that they cannot do without."""
+    """Return the packages that provide the programs, with the recommended packages that they cannot do
+    without.
+    """
     packages = {program: DEBIAN_PACKAGES.get(program, program) for program in programs}
     # Since Debian 13, docker.io only recommends its client.
     if "docker" in packages and _candidate("docker-cli"):

@@ -52,7 +52,10 @@ def _program(name: str, version: str) -> Path:
 
 
 def are_substitutes() -> bool:
-    """Whether the installed plugins are ours. Our `command` plugin is a script, and Pulumi's a binary."""
+    """Return whether the installed plugins are ours.
+
+    Our `command` plugin is a script, and Pulumi's a binary.
+    """
     try:
         with _program("command", plugin_versions()["command"]).open("rb") as program:
             return program.read(2) == b"#!"

@@ -1,4 +1,4 @@
-"""What a standard stream is connected to, and what that can show."""
+"""Detects what a standard stream is connected to, and what that can show."""
 
 import os
 import sys

@@ -10,7 +10,7 @@ from tools.terminal.wrapping import height_of
 
 @dataclass(frozen=True)
 class Block:
-    """forms: what may be shown, the most complete first.
+    """A part of a screen that can be shortened. forms: what may be shown, the most complete first.
 
     ranks: for each form but the last, when it gets room. The lowest rank of all blocks is served first.
     """
@@ -20,7 +20,7 @@ class Block:
 
 
 def fit(blocks: Sequence[Block], device: Device, rows: int) -> list[str]:
-    """The blocks' lines. They exceed `rows` only if the shortest forms do."""
+    """Return the blocks' lines. They exceed `rows` only if the shortest forms do."""
     forms = [[lay_out(form, device) for form in block.forms] for block in blocks]
     chosen = [len(block.forms) - 1 for block in blocks]
     candidates = [

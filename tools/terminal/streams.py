@@ -43,7 +43,10 @@ def run_with_streams(program: str, work: Callable[[], int]) -> int:
 
 
 def is_write_failure(error: Exception) -> bool:
-    """Whether a disk is full, or the reader of stdout or stderr has gone. Another broken pipe is a fault."""
+    """Return whether a disk is full, or the reader of stdout or stderr has gone.
+
+    Another broken pipe is a fault.
+    """
     if not isinstance(error, BrokenPipeError):
         return isinstance(error, OSError) and error.errno in _NO_ROOM
     streams = select.poll()
@@ -58,7 +61,10 @@ def print_error(text: str) -> None:
 
 
 def _accept_any_locale() -> None:
-    """Output follows the locale. Files and the output of other programs are UTF-8 in every locale."""
+    """Make text work in any locale.
+
+    Output follows the locale. Files and the output of other programs are UTF-8 in every locale.
+    """
     codecs.register_error(_SUBSTITUTE, _substitute)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
@@ -79,7 +85,10 @@ def _substitute(error: UnicodeError) -> tuple[str | bytes, int]:
 
 
 def _discard_unwritten() -> None:
-    """At its exit, Python would try the failed write again, and report it with a status of its own."""
+    """Discard output that cannot be written.
+
+    At its exit, Python would try the failed write again, and report it with a status of its own.
+    """
     for stream in filter(None, (sys.stdout, sys.stderr)):
         try:
             stream.flush()

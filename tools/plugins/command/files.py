@@ -77,8 +77,11 @@ def _expression(glob: str) -> re.Pattern[str]:
 
 
 def _archive_hash(directory: Path, assets: dict[str, Any]) -> dict[str, str]:
-    """Pulumi hashes an archive as a tar file with minimal headers. If a name needs an extended header, the
-    hash is omitted, and Pulumi computes it."""
+    """Return the hash of an archive.
+
+    Pulumi hashes an archive as a tar file with minimal headers. If a name needs an extended header, the hash
+    is omitted, and Pulumi computes it.
+    """
     if not all(name.isascii() and len(name) <= _LONGEST_NAME for name in assets):
         return {}
 

@@ -61,11 +61,14 @@ class Command:
     is_remote: bool
 
     def problems(self, _inputs: Properties) -> dict[str, str]:
-        """The schema's checks are sufficient."""
+        """Return no problems, since the schema's checks are sufficient."""
         return {}
 
     def preview(self, inputs: Properties, state: Properties | None) -> Properties:
-        """Output is unknown until the command has run; it stays as it is when none will run."""
+        """Return the planned outputs.
+
+        Output is unknown until the command has run; it stays as it is when none will run.
+        """
         command = inputs.get("create") if state is None else inputs.get("update", inputs.get("create"))
         if command is None:
             return inputs | _outputs_of(state or {"stdout": "", "stderr": ""})
@@ -113,7 +116,7 @@ class Copy:
     from_asset: bool
 
     def problems(self, inputs: Properties) -> dict[str, str]:
-        """The source must be something that can be copied."""
+        """Report a source that cannot be copied."""
         source = reveal(inputs.get("source"))
         if not self.from_asset or source in (None, UNKNOWN):
             return {}
@@ -121,7 +124,7 @@ class Copy:
         return {"source": problem} if problem else {}
 
     def preview(self, inputs: Properties, _state: Properties | None) -> Properties:
-        """A copy has no outputs of its own."""
+        """Return the inputs, since a copy has no outputs of its own."""
         return inputs
 
     def create(self, inputs: Properties, operation: Operation) -> Properties:

@@ -44,15 +44,15 @@ class CommandServer(provider_pb2_grpc.ResourceProviderServicer):
         return proto.PluginInfo(version=VERSION)
 
     def CheckConfig(self, request: Any, _context: Any) -> Any:
-        """There is nothing to configure; accept what comes."""
+        """Accept any configuration, since there is nothing to configure."""
         return proto.CheckResponse(inputs=request.news)
 
     def DiffConfig(self, _request: Any, _context: Any) -> Any:
-        """Configuration never replaces anything."""
+        """Report no change, since configuration never replaces anything."""
         return proto.DiffResponse(changes=proto.DiffResponse.DIFF_NONE)
 
     def Configure(self, _request: Any, _context: Any) -> Any:
-        """Secrets arrive tagged, and previews call create and update."""
+        """Ask the engine to tag secrets, and to call create and update in previews too."""
         return proto.ConfigureResponse(acceptSecrets=True, supportsPreview=True)
 
     def Cancel(self, _request: Any, _context: Any) -> Any:
@@ -116,7 +116,7 @@ class CommandServer(provider_pb2_grpc.ResourceProviderServicer):
         return empty_pb2.Empty()
 
     def Read(self, request: Any, _context: Any) -> Any:
-        """A command has nothing to be read back: its state is what it was."""
+        """Return the recorded state, since a command has nothing to read back."""
         return proto.ReadResponse(id=request.id, properties=request.properties, inputs=request.inputs)
 
     def Invoke(self, request: Any, context: Any) -> Any:
