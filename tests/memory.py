@@ -8,7 +8,10 @@ _LEAST_BYTES = 2 * 2**30
 
 
 def keep_temporary_files_in_memory() -> None:
-    """Where the machine has the room and runs programs from there. To be called before the first is made."""
+    """Put temporary files in memory, if there is room and programs can run from there.
+
+    Call it before creating any.
+    """
     if "PYTEST_DEBUG_TEMPROOT" in os.environ or not os.access(_ROOM, os.W_OK):
         return
     facts = os.statvfs(_ROOM)

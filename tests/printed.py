@@ -1,4 +1,4 @@
-"""What a command prints into a pipe."""
+"""Renders a command's output as it would appear in a pipe."""
 
 from tools.terminal.device import PIPE
 from tools.terminal.layout import Part, lay_out

@@ -11,7 +11,7 @@ def on_softlayer() -> str:
 
 
 def on_existing_servers() -> str:
-    """Part 1 uncommented, and part 2 deleted."""
+    """Return the example with part 1 uncommented and part 2 deleted."""
     first, _, third = re.split(r"(?m)^(?=  # [23]\. )", EXAMPLE.read_text())
     return uncommented(first, "galera-swarm:servers") + third
 

@@ -13,7 +13,7 @@ _CODES = re.compile(r"\033\[2J\033\[H|\033\[K|\033\[\d+m|.", re.DOTALL)
 
 
 class Terminal:
-    """written: everything that a program has sent, once it has ended."""
+    """A pseudo-terminal. written: everything that a program has sent, once it has ended."""
 
     def __init__(self, columns: int, rows: int) -> None:
         self.columns, self.rows, self.written = columns, rows, ""
@@ -36,7 +36,7 @@ class Terminal:
 
     @property
     def lines(self) -> list[str]:
-        """Every row since the screen was last cleared, with the cursor's."""
+        """Return every row since the screen was last cleared, with the cursor's."""
         lines, column = [""], 0
         for code in _CODES.findall(self.written):
             if code.endswith("\033[H"):
@@ -57,7 +57,7 @@ class Terminal:
 
     @property
     def screen(self) -> str:
-        """The rows that have not scrolled away."""
+        """Return the rows that have not scrolled away."""
         return "\n".join(self.lines[-self.rows :]).rstrip()
 
 

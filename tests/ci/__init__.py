@@ -1,1 +1,1 @@
-"""What `.ci/run` runs after `make test`, and how. It needs only the standard library."""
+"""Chooses and runs what `.ci/run` runs after `make test`. It needs only the standard library."""

@@ -1,4 +1,4 @@
-"""Which modules CI runs after `make test`, and in which order: a pure function of the git history.
+"""Chooses the modules that CI runs after `make test`, and their order, as a pure function of the git history.
 
 The rotation advances by one shift on each day that has a commit, and that shift always runs. Modules that
 cover the last 24 hours' changes follow, by changed lines per minute. Later shifts fill the rest of the

@@ -90,7 +90,7 @@ class RunningCloud:
         return added[0]
 
     def orders(self) -> dict[str, Any]:
-        """Counters of committed orders; `orderedByName` counts guests ever ordered by FQDN."""
+        """Return the counters of committed orders; `orderedByName` counts guests ever ordered by FQDN."""
         found: dict[str, Any] = self.control("GET", "orders")
         return found
 

@@ -1,4 +1,4 @@
-"""What the stock SoftLayer package is asked to do on the sandbox, and how its end is awaited."""
+"""The calls that tests make with the stock SoftLayer package, and the waits for their results."""
 
 import time
 import xmlrpc.client

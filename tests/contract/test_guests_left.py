@@ -21,7 +21,7 @@ STACK = MARK.removeprefix("galera-swarm:")
 
 @pytest.fixture
 def state(cloud: RunningCloud, monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Ids of the guests that the stack's state knows."""
+    """Return the ids of the guests that the stack's state knows."""
     known: list[str] = []
     given = {"endpoint": cloud.url, "username": USERNAME, "apiKey": API_KEY}
 

@@ -30,7 +30,7 @@ LATER = {
 
 
 def commands() -> list[tuple[str, str]]:
-    """Outcome and command of each line."""
+    """Return the outcome and command of each line."""
     lines = TABLE.read_text().splitlines()
     return [(outcome, words.strip()) for outcome, _, words in (line.partition(" ") for line in lines if line)]
 

@@ -1,4 +1,4 @@
-"""What stops, breaks off or comes late at the sandbox, as the stock SoftLayer package sees it."""
+"""Tests what stops, breaks off or comes late at the sandbox, as the stock SoftLayer package sees it."""
 
 import os
 import signal

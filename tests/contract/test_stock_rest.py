@@ -53,7 +53,7 @@ def test_listings_are_paged_and_counted_over_rest(rest: SoftLayer.API.BaseClient
 def ask(
     cloud: RunningCloud, verb: str, path: str, *, key: str = API_KEY, body: Any = None
 ) -> tuple[int, Any]:
-    """Status and answer of a request, as a client of another language sends it."""
+    """Return the status and answer of a request, as a client of another language sends it."""
     headers = {"Authorization": "Basic " + b64encode(f"{USERNAME}:{key}".encode()).decode()}
     data = None if body is None else json.dumps(body).encode()
     request = urllib.request.Request(f"{cloud.rest_url}/{path}", data=data, method=verb, headers=headers)

@@ -104,7 +104,7 @@ def test_the_provider_plans_no_change_after_others_switch_the_power(
 
 @contextmanager
 def refused(words: str) -> Iterator[None]:
-    """The API's own message reaches the user, whatever the client adds to it."""
+    """Assert that the API's own message reaches the user, whatever the client adds to it."""
     with pytest.raises((CloudError, SoftLayer.SoftLayerAPIError)) as refusal:
         yield
     assert words in str(refusal.value)

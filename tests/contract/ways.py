@@ -49,19 +49,19 @@ class Way(Protocol):
         """Return the host names of all servers."""
 
     def shown(self, guest_id: int) -> tuple[str, str, str, str] | None:
-        """Host name, datacenter, flavor and public address; None when there is no such server."""
+        """Return the host name, datacenter, flavor and public address; None when there is no such server."""
 
     def tag(self, guest_id: int, *names: str) -> None:
         """Give it these tags and no others."""
 
     def rename(self, guest_id: int, hostname: str) -> None:
-        """Another host name."""
+        """Change the server's hostname."""
 
     def resize(self, guest_id: int, flavor: str) -> None:
-        """Another flavor."""
+        """Change the server's flavor."""
 
     def add_disk(self, guest_id: int, size: int) -> None:
-        """One more disk, in GB."""
+        """Add a disk, with its size in GB."""
 
     def cancel(self, guest_id: int) -> None:
         """Cancel it."""
@@ -179,7 +179,7 @@ class Manager:
         assert self._servers.cancel_instance(guest_id)
 
     def power(self, guest_id: int, action: str) -> None:
-        """The API call behind each of `slcli`'s power commands."""
+        """Make the API call behind one of `slcli`'s power commands."""
         methods = {"power-off": "powerOffSoft", "power-on": "powerOn", "reboot": "rebootDefault"}
         assert self._client.call("Virtual_Guest", methods[action], id=guest_id)
 

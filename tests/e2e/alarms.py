@@ -169,14 +169,14 @@ class Diary:
     """Alerts that were sent without a cause."""
 
     def caused(self, cause: str, *alerts: str) -> None:
-        """From now on these alerts are expected."""
+        """Expect these alerts from now on."""
         for alert in alerts:
             if alert in self.courses:
                 self.over.append(f"{alert}: {self.courses[alert]}")
             self.courses[alert] = Course(cause, time.monotonic())
 
     def healed(self, *alerts: str) -> None:
-        """From now on these alerts are not expected."""
+        """Stop expecting these alerts."""
         for alert in alerts:
             self.courses[alert].healed = time.monotonic()
 

@@ -18,7 +18,7 @@ def balancer_ports(outputs: dict[str, Any], port: str) -> list[Endpoint]:
 
 
 def behind(endpoint: Endpoint, password: str) -> str:
-    """Name of the member that answers."""
+    """Return the name of the member that answers."""
     return str(ask(endpoint, password, "SELECT @@wsrep_node_name")[0][0])
 
 

@@ -9,7 +9,9 @@ UP, REJOIN, RESET = "up", "rejoin --server {}", "rejoin --server {} --reset-dock
 
 @dataclass(frozen=True)
 class State:
-    """here, on_peer: the commands that cause it, on the server and then on another manager.
+    """One way in which a server is broken.
+
+    here, on_peer: the commands that cause it, on the server and then on another manager.
 
     They may use its `$node` ID and its private `$address`.
     error: a pattern for the errors of `status`. ends: the command that they must name.

@@ -159,7 +159,7 @@ def docker(*words: str, timeout: float = 60) -> str:
 
 
 def node_container(hostname: str) -> str:
-    """Id of the container that is the server of that name."""
+    """Return the id of the container that is the server of that name."""
     numbers = [guest["id"] for guest in control("guests") if guest["hostname"] == hostname]
     assert len(numbers) == 1, f"{len(numbers)} servers are called {hostname}"
     found = docker("ps", "-aq", "--filter", "label=galera-swarm.sandbox", "--filter", f"name=-{numbers[0]}$")
@@ -195,7 +195,7 @@ def member_logs(hostname: str) -> str:
 
 
 def kill_database(hostname: str) -> None:
-    """kill -9 of the database process on a server."""
+    """Kill the database process on a server with SIGKILL."""
     on_node(hostname, "kill -9 $(pidof mariadbd)")
 
 

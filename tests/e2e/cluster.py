@@ -33,7 +33,7 @@ class Member:
 
 
 def _nothing() -> None:
-    """The default callback for waits."""
+    """Do nothing. This is the default callback for waits."""
 
 
 @dataclass(frozen=True)
@@ -82,7 +82,7 @@ class Cluster:
         return wsrep(member.endpoint, self.password)
 
     def ask(self, member: Member, sql: str) -> list[tuple[Any, ...]]:
-        """Rows of one statement on one member."""
+        """Return the rows of one statement on one member."""
         return ask(member.endpoint, self.password, sql)
 
     def containers(self) -> dict[str, str]:
@@ -117,7 +117,7 @@ class Cluster:
         await_condition("the fall", lambda: not self.synced(), timeout=30, every=0.05)
 
     def kill(self, *members: Member) -> None:
-        """kill -9 of the database process of each, as near together as the machine allows."""
+        """Kill the members' database processes with SIGKILL, as close together as the machine allows."""
         kill(self._victims(members))
 
     def crash(self, *members: Member, timeout: float = PATIENCE_SECONDS) -> float:
@@ -149,7 +149,7 @@ class Cluster:
         )
 
     def await_recovered(self, timeout: float = PATIENCE_SECONDS) -> float:
-        """As `await_synced`, and then until the swarm has restarted whatever it is going to."""
+        """Wait like `await_synced`, and then until the swarm has finished its restarts."""
         took = self.await_synced(timeout)
         self._await_settled()
         self.await_synced(timeout)

@@ -30,7 +30,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
-    """The tests of a module may share a stack: all of them run, or none."""
+    """Skip a module that would start too late. Its tests may share a stack, so all of them run or none."""
     started = item.config.stash.setdefault(_STARTED, set())
     latest = float(os.environ.get(LATEST_START) or "inf")
     if str(item.path) not in started and time.time() > latest:

@@ -6,7 +6,9 @@ from tests.e2e.witness import witnessed
 
 
 def is_found_and_repaired(stack: Stack, cluster: Cluster) -> None:
-    """`status` and `check-consistency` name a table that one member has alone; `resync` removes it."""
+    """Check that `status` and `check-consistency` name a table that only one member has, and `resync` removes
+    it.
+    """
     first, _, last = cluster.members
     cluster.ask(last, "CREATE DATABASE IF NOT EXISTS differs")
     cluster.ask(last, "SET STATEMENT wsrep_on = OFF FOR CREATE TABLE differs.alone (id INT PRIMARY KEY)")
@@ -31,7 +33,10 @@ def is_found_and_repaired(stack: Stack, cluster: Cluster) -> None:
 
 
 def a_lost_vote_is_reported_until_acknowledged(stack: Stack, cluster: Cluster) -> None:
-    """Also deletes the old data of every member."""
+    """Check that a lost vote is reported until it is acknowledged.
+
+    This also deletes every member's old data.
+    """
     last = cluster.members[-1]
     cluster.ask(last, "CREATE DATABASE IF NOT EXISTS differs")
     cluster.ask(last, "SET STATEMENT wsrep_on = OFF FOR CREATE TABLE differs.lost (id INT PRIMARY KEY)")

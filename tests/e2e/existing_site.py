@@ -20,13 +20,19 @@ NAME = "test-repairs"
 
 @dataclass
 class Site:
-    """entries: of the machines, by the names that they have at first."""
+    """A stack on existing servers.
+
+    entries: each machine's entry in `servers.existing`, by its original name.
+    """
 
     file: Stack
     entries: dict[str, dict[str, Any]]
 
     def configure(self, *names: str, **machines: str) -> None:
-        """machines: for `db_2`, the machine that takes the place of db-2."""
+        """List these servers in the stack file.
+
+        The keyword `db_2` names the machine that takes the place of db-2.
+        """
         listed = [self.entries[machines.get(name.replace("-", "_"), name)] | {"name": name} for name in names]
         self.file.set("servers.existing", listed)
 

@@ -74,7 +74,10 @@ SERVICES: dict[str, Callable[[Any], Answer]] = {
 
 
 class FakeReceivers(ThreadingHTTPServer):
-    """accepted: the messages of each service. outages: what a service answers instead."""
+    """The running fake receivers.
+
+    accepted: the messages of each service. outages: what a service answers instead.
+    """
 
     def __init__(self, address: str) -> None:
         super().__init__((address, 0), _Handler)
@@ -111,7 +114,7 @@ class _Handler(BaseHTTPRequestHandler):
 
 @contextmanager
 def fake_receivers(address: str) -> Iterator[FakeReceivers]:
-    """Listening on an address of this machine."""
+    """Run the fake receivers on an address of this machine."""
     with FakeReceivers(address) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:

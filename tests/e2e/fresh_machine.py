@@ -63,7 +63,7 @@ class FreshMachine:
 
 @contextmanager
 def fresh_machine(release: Release, user: str = "root") -> Iterator[FreshMachine]:
-    """A minimal system with the required packages and a clone of this checkout.
+    """Yield a minimal system with the required packages and a clone of this checkout.
 
     Besides those, it has only this machine's way to package mirrors, and its builds of Pulumi. Root's machine
     can run a sandbox of its own. An ordinary user's machine is unprivileged, and reaches this sandbox.
@@ -101,7 +101,7 @@ def _package_settings() -> dict[str, str]:
 
 
 def _pulumi_builds() -> list[str]:
-    """Mounts that put Pulumi on the PATH, and offer the cache that has the built Docker plugin."""
+    """Return the mounts that put Pulumi on the PATH, and offer the cache that has the built Docker plugin."""
     source = (engine_install.usable_on_path() or BIN).resolve()
     programs = (engine_install.ENGINE, engine_install.LANGUAGE_HOST, *engine_install.COMPANIONS)
     mounts = [f"--volume={source / program}:/usr/local/bin/{program}:ro" for program in programs]

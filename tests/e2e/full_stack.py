@@ -41,11 +41,11 @@ DEGRADED = re.compile(
 
 
 def status(stack: Stack) -> subprocess.CompletedProcess[str]:
-    """`make status` of the stack."""
+    """Run `make status` for the stack."""
     command = [str(ROOT / "tools" / "run"), "python", "-m", "status", "--stack", stack.name]
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120, check=False)
 
 
 def is_whole(shown: subprocess.CompletedProcess[str]) -> bool:
-    """All members are Synced, and no other service is degraded."""
+    """Return whether all members are Synced and no other service is degraded."""
     return shown.returncode == 0 and not DEGRADED.search(shown.stdout)

@@ -81,7 +81,7 @@ class Keys:
         return {base64.b64decode(entry["key"]).decode() for entry in answer.get("kvs") or []}
 
     def members(self) -> dict[str, tuple[str, bool]]:
-        """Name to id and whether it votes, as the cluster lists them."""
+        """Return each member's ID and whether it votes, by name, as the cluster lists them."""
         listed = self._any(None, "cluster/member/list")["members"]
         return {
             member.get("name", ""): (f"{int(member['ID']):x}", not member.get("isLearner"))
@@ -123,7 +123,7 @@ class KeyLedger:
         self._thread.join(timeout=60)
 
     def lost(self) -> set[str]:
-        """Keys that were acknowledged and are not there."""
+        """Return the keys that were acknowledged and are not there."""
         return self.acknowledged - self._keys.names(self._prefix)
 
     def _write(self) -> None:

@@ -64,7 +64,7 @@ def connect(
 def ask(
     endpoint: Endpoint, password: str, sql: str, seconds: int = PATIENCE_SECONDS, *, user: str = "root"
 ) -> list[tuple[Any, ...]]:
-    """Rows of one statement on one member."""
+    """Return the rows of one statement on one member."""
     connection = connect(endpoint, password, user=user, seconds=seconds)
     try:
         with connection.cursor() as cursor:
@@ -85,7 +85,7 @@ def wsrep(endpoint: Endpoint, password: str, *, user: str = "root") -> dict[str,
 
 
 def synced(endpoints: Sequence[Endpoint], password: str) -> bool:
-    """All members Synced, Primary, in one cluster of exactly their number."""
+    """Return whether all members are Synced and Primary, in one cluster of exactly their number."""
     answers = [wsrep(endpoint, password) for endpoint in endpoints]
     return (
         all(

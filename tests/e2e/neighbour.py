@@ -47,7 +47,7 @@ def listening_ports(hostname: str) -> tuple[set[int], set[int]]:
 
 @contextmanager
 def _neighbour() -> Iterator[Namespaces]:
-    """It has the last address of each network, which no server is given."""
+    """Run the neighbouring machine. It has the last address of each network, which no server is given."""
     network = Namespaces()
     with alone():
         try:

@@ -105,7 +105,7 @@ def _backup(stack: Stack) -> None:
 
 @contextmanager
 def _clients(outputs: Mapping[str, Any]) -> Iterator[None]:
-    """Some that read and some that write, more of it and less as the minutes go."""
+    """Run clients that read and write, with a load that varies over the minutes."""
     endpoints = outputs["loadBalancer"]
     password, over = outputs["databaseRootPassword"], threading.Event()
     writer, *readers = (

@@ -124,7 +124,7 @@ class Pools:
                         session.invalidate()  # back in the pool, it would keep the lock
 
     def _hold(self, session: Connection, lock: str, member: str, client: int) -> None:
-        """One transaction follows another, so a member finds no pause in which to close the session."""
+        """Run one transaction after another, so that a member finds no pause to close the session in."""
         begun = time.monotonic()
         tenure = Tenure(lock, member, begun, begun)
         self.tenures.append(tenure)

@@ -18,7 +18,7 @@ ANSWERS = {
 
 
 def blocks(page: str) -> list[list[str]]:
-    """The command lines of each shell block of a page."""
+    """Return the command lines of each shell block of a page."""
     return [block.splitlines() for block in re.findall(r"(?ms)^```sh\n(.*?)^```", (ROOT / page).read_text())]
 
 
@@ -27,7 +27,7 @@ def command_of(line: str) -> str:
 
 
 def follow_as_root(release: Release) -> None:
-    """Every command succeeds and shows its result, and nothing is left behind."""
+    """Follow the README. Every command must succeed and show its result, and nothing may be left behind."""
     with fresh_machine(release) as machine, closing(Terminal(machine, ANSWERS)) as terminal:
         shown = {command_of(line): terminal.type(line) for block in blocks("README.md") for line in block}
         left_behind = machine.run("docker ps --all --quiet; docker volume ls --quiet")

@@ -1,4 +1,4 @@
-"""What etcd has of the members of a homogeneous cluster."""
+"""Reads etcd's records of the members of a homogeneous cluster."""
 
 import json
 
@@ -8,7 +8,7 @@ PREFIX = "/galera/galera/"
 
 
 def registry(cluster: Cluster) -> dict[str, str]:
-    """Everything that etcd has of the cluster, without the prefix."""
+    """Return everything that etcd has of the cluster, without the prefix."""
     output = cluster.on(
         cluster.members[0],
         "docker exec $(docker ps -q --filter label=com.docker.swarm.service.name=etcd-1)"

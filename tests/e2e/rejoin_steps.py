@@ -34,7 +34,7 @@ def await_rows(site: Site) -> None:
 
 
 def cause(site: Site, state: State) -> None:
-    """Break the first server, wait until `status` says so, and write a row on another."""
+    """Break the first server, wait until `status` reports it, and write a row on another."""
     victim, peer, _ = site.servers()
     label, address = f"node.label=galera-swarm.server={victim.name}", site.outputs["servers"][0]["privateIp"]
     victim.run(f"address={address}; {state.here}")

@@ -56,7 +56,10 @@ class Stack:
         self.config_file.write_text(yaml.safe_dump(salt | document))
 
     def command(self, *words: str) -> list[str]:
-        """Pulumi's command line for this stack; only commands that read the config are given its file."""
+        """Return Pulumi's command line for this stack.
+
+        Only commands that read the config are given its file.
+        """
         verb, where, config = list(words), ["--stack", self.name], ["--config-file", str(self.config_file)]
         if words[0] in {"init", "output", "rm", "export", "import"}:
             verb, config = ["stack", *words], []
@@ -166,7 +169,7 @@ class EngineRun:
         return any(all(word in line for word in words) for line in list(self.lines))
 
     def kill(self, how: signal.Signals) -> None:
-        """Ctrl-C reaches the whole foreground group, as at a terminal; so does this, with any signal."""
+        """Send a signal to the whole foreground group, as Ctrl-C at a terminal does."""
         os.killpg(self.process.pid, how)
         self.process.wait(timeout=180)
 
@@ -210,7 +213,10 @@ def temporary_stack(name: str, directory: Path, **changes: Any) -> Iterator[Stac
 
 
 def members_logs(stack: Stack) -> str:
-    """The logs go with the servers, and a rare failure cannot be explained without them."""
+    """Return the members' logs, which go with the servers.
+
+    A rare failure cannot be explained without them.
+    """
     prefix = stack.config.get("servers", {}).get("hostnamePrefix", Servers().hostname_prefix)
     logs = ""
     with suppress(OSError):  # no sandbox

@@ -51,7 +51,7 @@ def site(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Ite
 
 
 def databases(site: Site) -> set[str]:
-    """The drill's, on any member."""
+    """Return the drill's databases on any member."""
     found = (site.cluster.ask(member, f"SHOW DATABASES LIKE '{PREFIX}%'") for member in site.cluster.members)
     return {name for rows in found for (name,) in rows} - {DECOY}
 
@@ -72,7 +72,7 @@ def silences(site: Site) -> dict[str, str]:
 
 
 def await_healthy(site: Site) -> None:
-    """After a crash of all members, a new backup may follow the recovery."""
+    """Wait until the stack is healthy. After a crash of all members, a new backup may follow the recovery."""
 
     def is_healthy() -> bool:
         return subprocess.run(site.command("status"), capture_output=True, check=False).returncode == 0
@@ -81,7 +81,7 @@ def await_healthy(site: Site) -> None:
 
 
 def only(site: Site, step: str, **changes: Any) -> Result:
-    """One step, in this process, as if the stack had these outputs."""
+    """Run one step in this process, as if the stack had these outputs."""
     watch = Watch(cast("Outputs", site.outputs))
     access = Access(cast("Outputs", site.outputs | changes), site.cluster.password)
     return drill(site.stack.name, access, [Step(step)], lambda: watch.readiness(None))

@@ -104,7 +104,9 @@ class Site:
         return docker("exec", self.container(name), "sh", "-c", f"exec 2>/dev/null; {command}")
 
     def reboot(self, name: str) -> None:
-        """Until its member is back, seen by SQL alone: a docker command would start a Docker that is down."""
+        """Reboot a server and wait for its member, using only SQL: a docker command would start a stopped
+        Docker.
+        """
         outputs = json.loads(self.run("output", "--json", "--show-secrets"))
         started = ("inspect", "--format={{.State.StartedAt}}", self.container(name))
         before = docker(*started)

@@ -98,7 +98,7 @@ class Site:
 
     @contextmanager
     def writing(self) -> Iterator[None]:
-        """Afterwards all members are Synced, and have every row that was acknowledged meanwhile."""
+        """Write during the block. Afterwards all members must be Synced and have every acknowledged row."""
         outputs = json.loads(self.run("output", "--json", "--show-secrets"))
         members, password = endpoints_of(outputs), outputs["databaseRootPassword"]
         with Ledger(members, password) as ledger:

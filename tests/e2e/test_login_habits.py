@@ -61,7 +61,7 @@ class Site:
     spelling: tuple[str, ...] = ("http_proxy", "https_proxy")
 
     def shell(self, script: str, *words: str, stdin: str = "", may_fail: bool = False) -> str:
-        """The stdout of a script, which must show no greeting."""
+        """Return the stdout of a script, which must show no greeting."""
         kept = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
         ours = {"GALERA_SWARM_BACKEND": "file", "STACK": NAME, **dict.fromkeys(self.spelling, self.proxy.url)}
         line = ["sh", "-c", script, "sh", *words]
@@ -76,7 +76,7 @@ class Site:
         return self.shell('exec tools/cli "$@"', *words, stdin=stdin)
 
     def is_healthy(self) -> bool:
-        """A busy machine may miss a check's timeout."""
+        """Return whether `status` passes. A busy machine may miss a check's timeout."""
         report = self.shell("tools/cli status && echo passed", may_fail=True)
         print(report)
         return report.endswith("passed\n")

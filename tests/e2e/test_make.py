@@ -42,7 +42,10 @@ def make(target: str, stack: str) -> subprocess.CompletedProcess[str]:
 
 @pytest.fixture(params=["dev", pytest.param("dev-full", marks=pytest.mark.long)])
 def name(request: pytest.FixtureRequest) -> Iterator[str]:
-    """A stack of the developer's: it is not touched while it, or anything on its sandbox, is in use."""
+    """Provide the stack's name.
+
+    A stack of the developer's: it is not touched while it, or anything on its sandbox, is in use.
+    """
     if answers():
         pytest.skip("a sandbox is up, and the test would take it down")
     yield request.param

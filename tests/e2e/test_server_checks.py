@@ -106,7 +106,10 @@ class Server:
             self.run(repair)
 
     def findings(self) -> list[str]:
-        """Those of `status`, which `doctor` must share. Disk and memory of this machine are left out."""
+        """Return the findings of `status`, which `doctor` must share.
+
+        This machine's disk and memory are left out.
+        """
         diagnosis = diagnosed(self.outputs, ask_stack(self.outputs)).diagnosis
         assert diagnosis
         assert diagnosis.surveys
@@ -128,7 +131,7 @@ def prepare_ordered(server: Server, facts: HostFacts) -> None:
 
 
 def prepare_existing(server: Server, facts: HostFacts) -> None:
-    """Its owner's Docker then restarts, as at a reboot."""
+    """Prepare an existing server. Its owner's Docker then restarts, as at a reboot."""
     existing = ExistingPlan(user="deploy", peer_ports=("2377/tcp",))
     server.run("mkdir -p /var/lib/galera-swarm/before; touch /var/lib/galera-swarm/before/engine")
     server.run(preparation_script(HostPlan(disk=DiskPlan(filesystem="none"), existing=existing), facts))

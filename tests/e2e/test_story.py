@@ -34,7 +34,7 @@ PASSWORD = f"it's {secrets.token_hex(8)}"
 
 
 def run(command: str, *words: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
-    """`galera-swarm COMMAND` for the story's stack."""
+    """Run `galera-swarm COMMAND` for the story's stack."""
     line = [sys.executable, "-m", "galera_swarm", command, "--stack", NAME, *words]
     return subprocess.run(line, cwd=ROOT, input=stdin, capture_output=True, text=True, check=False)
 
@@ -51,7 +51,10 @@ def sql(statement: str, *words: str) -> str:
 
 
 def take_down(*, sandbox_is_shared: bool) -> None:
-    """`down` stops a sandbox that holds no other stack of this checkout, so a shared one needs Pulumi."""
+    """Destroy the stack.
+
+    `down` stops a sandbox that holds no other stack of this checkout, so a shared one needs Pulumi.
+    """
     if not sandbox_is_shared:
         galera_swarm("down")
     elif guests("story-"):

@@ -67,7 +67,7 @@ def add_server(name: str, first: Workstation, second: Workstation) -> dict[str, 
 
 @pytest.fixture(scope="module")
 def team(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Team]:
-    """Alice has deployed the stack and committed the project. Bob has cloned it."""
+    """Provide a team: Alice has deployed the stack and committed the project, and Bob has cloned it."""
     homes, dev = tmp_path_factory.mktemp("homes"), dev_config()
     alice, bob = Workstation(homes / "alice", NAME), Workstation(homes / "bob", NAME)
     config = {"host": dev["host"], "database": dev["database"], "backup": {"enabled": True}}

@@ -119,7 +119,7 @@ def containers(name: str) -> set[str]:
 
 
 def share_the_machine(reader: Reader) -> None:
-    """All that differs from the page: the project shares the tests' sandbox and Go's cache."""
+    """Let the project share the tests' sandbox and Go's cache. Nothing else differs from the page."""
     (reader.project / ".sandbox").symlink_to((ROOT / ".sandbox").resolve())
     (reader.project / ".tools").mkdir(exist_ok=True)
     (reader.project / ".tools/go").symlink_to(ROOT / ".tools/go")
@@ -128,7 +128,7 @@ def share_the_machine(reader: Reader) -> None:
 
 @pytest.fixture(scope="module")
 def reader(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Reader]:
-    """The reader has deployed the database and the wiki."""
+    """Provide a reader who has deployed the database and the wiki."""
     home = tmp_path_factory.mktemp(NAME)
     # The real home directory may hold the settings of pip and Go.
     machine = Workstation(home, "dev", {"HOME": str(Path.home()), **go_caches()})

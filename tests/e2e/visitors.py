@@ -20,7 +20,9 @@ def seen_as(endpoint: Endpoint, password: str) -> str:
 
 @contextmanager
 def reconnecting(writers: Sequence[Endpoint], password: str) -> Iterator[None]:
-    """No login fails on a writer or reader port that is open, and some port of each kind always is."""
+    """Assert that no login fails on a writer or reader port that is open, and some port of each kind always
+    is.
+    """
     stop, failures = threading.Event(), list[str]()
 
     def repeat(port: int) -> int:

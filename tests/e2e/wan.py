@@ -79,12 +79,12 @@ class Wan:
         return float(self._run(source, sys.executable, "-ISc", _ROUND_TRIP, target.address, str(port)))
 
     def close(self) -> None:
-        """Hosts that still run reach each other without a delay."""
+        """Remove the delays, so that hosts which still run reach each other directly."""
         for line in self._lines.values():
             line.communicate()
 
     def _set_rules(self, host: Host, *, cut: bool = False) -> None:
-        """All at once. Docker has no rules in the table mangle."""
+        """Replace all rules at once. Docker has no rules in the table mangle."""
         rules = []
         for far in (other.address for other in self._hosts if other.site != host.site):
             assert re.fullmatch(r"[\d.]+", far), f"a container has no address: {self._hosts}"

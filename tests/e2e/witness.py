@@ -30,7 +30,7 @@ class Witness:
 
 @contextmanager
 def witnessed(cluster: Cluster, endpoints: list[Endpoint] | None = None) -> Iterator[Witness]:
-    """Rows are written meanwhile, through `endpoints` in their order (all members, if none are given).
+    """Write rows during the block, through `endpoints` in their order (all members, if none are given).
 
     At the end a write is awaited, and AssertionError raised if an acknowledged row is missing anywhere.
     """

@@ -15,7 +15,10 @@ _OF_THE_CHECKOUT = ("PULUMI_", "GALERA_SWARM_BACKEND", "VIRTUAL_ENV", "PYTHONPAT
 
 @dataclass
 class Workstation:
-    """variables: what the person exports. Pulumi is on the PATH, and builds come from our cache."""
+    """A person's machine.
+
+    variables: what the person exports. Pulumi is on the PATH, and builds come from our cache.
+    """
 
     home: Path
     stack: str
@@ -44,7 +47,7 @@ class Workstation:
         return {**kept, **own, **self.variables}
 
     def install(self) -> None:
-        """With the real home directory, which may hold the settings of pip and Go."""
+        """Install with the real home directory, which may hold the settings of pip and Go."""
         (self.project / ".tools").mkdir(exist_ok=True)
         (self.project / ".tools" / "go").symlink_to(ROOT / ".tools" / "go")
         self.variables = {"HOME": str(Path.home()), **go_caches()}

@@ -36,7 +36,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.fixture(scope="session", params=["ordered", "homogeneous"])
 def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Three Synced members on the sandbox, in one mode after the other; destroyed at the end."""
+    """Yield three Synced members on the sandbox, in one mode after the other; destroyed at the end."""
     images, settings = _MODES[request.param]
     with (
         sandbox_up(),
@@ -55,7 +55,7 @@ def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
 
 @pytest.fixture(autouse=True)
 def whole(cluster: Cluster) -> None:
-    """Each fault starts with three Synced members, whatever the previous one left behind."""
+    """Start each fault with three Synced members, whatever the previous one left behind."""
     cluster.start(*cluster.members)
     cluster.await_synced()
     await_direct_links(cluster)
@@ -63,7 +63,7 @@ def whole(cluster: Cluster) -> None:
 
 @pytest.fixture(scope="session")
 def ballast(cluster: Cluster) -> None:
-    """Enough data that an SST takes some seconds: 96 MiB that do not compress."""
+    """Add 96 MiB of incompressible data, so that an SST takes some seconds."""
     first = cluster.members[0]
     cluster.ask(first, "CREATE DATABASE IF NOT EXISTS ballast")
     cluster.ask(first, "CREATE OR REPLACE TABLE ballast.blocks (n INT PRIMARY KEY, b LONGBLOB)")
@@ -76,7 +76,7 @@ def ballast(cluster: Cluster) -> None:
 
 @pytest.fixture
 def measured(request: pytest.FixtureRequest) -> Iterator[list[Figure]]:
-    """This test's measurements, to be appended to; they are labelled with the mode."""
+    """Provide the list to which this test appends its measurements. They are labelled with the mode."""
     mode = request.node.callspec.params["cluster"]
     found: list[Figure] = []
     yield found

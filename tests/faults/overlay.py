@@ -1,4 +1,4 @@
-"""Whether the overlay network connects every pair of members."""
+"""Checks whether the overlay network connects every pair of members."""
 
 from tests.e2e.cluster import PATIENCE_SECONDS, Cluster, Member, of_service
 from tests.e2e.stack import await_condition

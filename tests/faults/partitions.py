@@ -8,7 +8,7 @@ from tests.e2e.cluster import Cluster, Member
 
 @contextmanager
 def apart(cluster: Cluster, lonely: Member, once: str = "true") -> Iterator[None]:
-    """Nothing passes between one server and the others; this machine still reaches all.
+    """Drop all packets between one server and the others during the block. This machine still reaches all.
 
     once: the shell command on that server that has to succeed first.
     """

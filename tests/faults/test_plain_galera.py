@@ -129,7 +129,7 @@ class Servers(contextlib.ExitStack):
 
 @pytest.fixture(scope="module", autouse=True)
 def whole() -> None:
-    """No stack is needed, only the image."""
+    """Replace the fixture that repairs the stack, since these tests need only the image."""
     build_image(IMAGE)
 
 

@@ -24,6 +24,6 @@ gc.disable()
 
 
 def pytest_collection_finish() -> None:
-    """All modules are there."""
+    """Run once all test modules are imported."""
     gc.freeze()
     gc.enable()

@@ -19,7 +19,7 @@ _VALUES = (
 
 
 def repeated_possessively(node):
-    """The operators in the body of each possessive repetition."""
+    """Yield the operators in the body of each possessive repetition."""
     if isinstance(node, tuple) and node[0] is _parser.POSSESSIVE_REPEAT:
         yield " ".join(str(operator) for operator, _ in node[1][2])
     if isinstance(node, tuple | list | _parser.SubPattern):

@@ -1,4 +1,4 @@
-"""How the end-to-end tests count the members that are down during a rolling restart."""
+"""Tests how the end-to-end tests count the members that are down during a rolling restart."""
 
 import pytest
 

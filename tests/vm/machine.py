@@ -27,7 +27,7 @@ def _run(*command: str | Path) -> None:
 
 
 def is_open(address: str, port: int, seconds: float = 2.0) -> bool:
-    """Whether a TCP connection is accepted."""
+    """Return whether a TCP connection is accepted."""
     with suppress(OSError), socket.create_connection((address, port), timeout=seconds):
         return True
     return False

@@ -84,7 +84,7 @@ class Site:
 
 @contextmanager
 def never_open(address: str, port: int) -> Iterator[None]:
-    """The port is tried several times a second meanwhile."""
+    """Try the port several times a second during the block, and assert that it never opens."""
     over = Event()
 
     def was_open() -> bool:
@@ -112,7 +112,10 @@ def one_server(room: Path, endpoint: str) -> Stack:
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    """The sandbox lends its networks and its registry; the machine is ordered from an API of its own."""
+    """Provide a stack on a virtual machine.
+
+    The sandbox lends its networks and its registry; the machine is ordered from an API of its own.
+    """
     packages.provide("qemu", [QEMU, "mke2fs"])
     room = tmp_path_factory.mktemp("vm")
     with sandbox_up(), pytest.MonkeyPatch.context() as patch:

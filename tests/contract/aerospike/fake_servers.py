@@ -40,7 +40,7 @@ class FakeServer(Session):
             raise UnreachableError(message) from exc
 
     def close(self) -> None:
-        """Nothing is held open."""
+        """Do nothing, since nothing is held open."""
 
     def _output(self, command: str) -> str:
         scaled = _SCALE.search(command)
@@ -86,13 +86,13 @@ class FakeServers:
         return self._nodes[name]
 
     def stop(self, name: str) -> None:
-        """The effect of `docker service scale` to 0."""
+        """Stop the node, as `docker service scale` to 0 would."""
         self.before_stop(name)
         self.stopped.append(name)
         self._nodes[name].stop()
 
     def lose(self, name: str) -> None:
-        """The whole server is gone."""
+        """Simulate the loss of the whole server."""
         self.servers[self._nodes[name].address].is_up = False
         self._nodes[name].kill()
 

@@ -120,7 +120,10 @@ def cluster(
     seeds: Sequence[int] = (1,),
     start: bool = True,
 ) -> Iterator[list[Node]]:
-    """Nodes 1 to `count`, all with the same seeds. `net` is a prefix 127.x.y that no other test uses."""
+    """Start nodes 1 to `count`, all with the same seeds.
+
+    `net` is a prefix 127.x.y that no other test uses.
+    """
     listed = "\n".join(f"    mesh-seed-address-port {net}.{seed} 3002" for seed in seeds)
     nodes = []
     for index in range(1, count + 1):
@@ -164,7 +167,7 @@ def held(nodes: Sequence[Node]) -> int:
 
 
 def lost(nodes: Sequence[Node]) -> int:
-    """Partitions whose last copy went away."""
+    """Return the partitions whose last copy went away."""
     return max(number(node.facts(), "fake_partitions_lost") for node in nodes)
 
 

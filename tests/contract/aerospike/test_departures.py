@@ -27,7 +27,7 @@ MANAGER = {"host": "m", "privateKey": "p"}
 
 
 def props(servers: FakeServers, *names: str, **changes: Any) -> dict[str, Any]:
-    """Inputs of a StableCluster as they arrive in its provider: numbers are floats."""
+    """Return the inputs of a StableCluster as they arrive in its provider: numbers are floats."""
     inputs = servers.inputs(*names)
     return {
         "cluster_name": "aerospike",
@@ -49,7 +49,7 @@ def joining(servers: FakeServers, node: str, **changes: Any) -> dict[str, Any]:
 def four(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
 ) -> Iterator[tuple[list[Node], FakeServers]]:
-    """Four nodes of an edition in one cluster; each loopback network is used once."""
+    """Yield four nodes of an edition in one cluster; each loopback network is used once."""
     edition, net = getattr(request, "param", (COMMUNITY, 1))
     with cluster(tmp_path, f"127.13.{net}", 4, edition=edition) as nodes:
         eventually("one cluster", lambda: is_one(nodes))

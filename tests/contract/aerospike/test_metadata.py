@@ -13,7 +13,7 @@ MODULES = ("sindex", "truncate", "UDF")
 
 
 def define(node: Node) -> None:
-    """One of each kind."""
+    """Define one item of each kind of metadata."""
     assert node.ask("sindex-create:namespace=test;set=people;indexname=by_age;bin=age;type=numeric") == "ok"
     assert node.ask("truncate:namespace=test;set=old") == "ok"
     assert node.ask("udf-put:filename=sum.lua;content-len=4;content=LS0K") == "ok"

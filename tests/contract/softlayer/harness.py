@@ -110,7 +110,7 @@ def guest_props(cloud: RunningCloud, **more: Any) -> dict[str, Any]:
 
 
 def assert_one_order_one_guest(cloud: RunningCloud, fqdn: str = FQDN) -> None:
-    """Exactly one order was ever committed for the name, and one guest lives."""
+    """Assert that exactly one order was ever committed for the name, and one guest lives."""
     orders = cloud.orders()
     assert orders["orderedByName"] == {fqdn: 1}
     assert orders["guests"] == 1

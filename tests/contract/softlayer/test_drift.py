@@ -11,7 +11,7 @@ from tests.contract.softlayer.harness import guest_props, guests
 
 
 def clean(outs: dict[str, Any]) -> dict[str, Any]:
-    """Outputs as Pulumi stores them, without None."""
+    """Return the outputs as Pulumi stores them, without None."""
     return {key: value for key, value in outs.items() if value is not None}
 
 

@@ -24,7 +24,7 @@ from tests.contract.softlayer.harness import (
 
 
 def clean(outs: dict[str, Any]) -> dict[str, Any]:
-    """Outputs as Pulumi stores them, without None."""
+    """Return the outputs as Pulumi stores them, without None."""
     return {key: value for key, value in outs.items() if value is not None}
 
 

@@ -45,7 +45,7 @@ def test_a_silent_endpoint_is_a_problem() -> None:
 
 @pytest.fixture
 def web_page() -> Iterator[str]:
-    """Something on the web that is no API: it answers everything with a page."""
+    """Serve a web page that is not an API, and answer every request with it."""
 
     class FakePage(BaseHTTPRequestHandler):
         def do_POST(self) -> None:

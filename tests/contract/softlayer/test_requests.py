@@ -1,4 +1,4 @@
-"""How many requests the program sends: the cloud counts them, whatever the number of servers."""
+"""Tests how many requests the program sends: the cloud counts them, whatever the number of servers."""
 
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor

@@ -27,5 +27,5 @@ def publish(site: Site, member: Member, name: str, version: int, postinst: str =
 
 
 def installed(site: Site, member: Member, name: str) -> str:
-    """Such as "2 installed"."""
+    """Return the package's version and state, such as "2 installed"."""
     return site.cluster.on(member, f"dpkg-query -W -f='${{Version}} ${{db:Status-Status}}' {name}")

@@ -61,7 +61,7 @@ class Site:
 
     @contextmanager
     def writing(self, name: str) -> Iterator[Ledger]:
-        """A client writes to the virtual IP before, during and after the block, and loses no row."""
+        """Write to the virtual IP before, during and after the block, and assert that no row is lost."""
         with Ledger([WRITER], self.cluster.password, name=name) as ledger:
             ledger.await_writes(seconds=120)
             yield ledger
@@ -71,7 +71,7 @@ class Site:
             assert ledger.lost_on(endpoint) == set()
 
     def lose_power(self) -> Ledger:
-        """The worst case: the server has both the address and the writer. It is booted again afterwards."""
+        """Cut the power of a server that has both the address and the writer, and boot it afterwards."""
         lost = self.writer()
         self.move_address_to(lost)
         with self.writing("power") as ledger:
@@ -86,7 +86,7 @@ class Site:
 
 @contextmanager
 def deployed(name: str, keys: Path, **more: Any) -> Iterator[Site]:
-    """Three servers that trust only their own network. `doctor` needs the config in the checkout."""
+    """Deploy three servers that trust only their own network. `doctor` needs the config in the checkout."""
     bring_images(LoadBalancer().image)
     changes = {
         "cloud__sshKeyFile": str(keys / "ed25519"),

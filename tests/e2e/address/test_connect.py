@@ -1,4 +1,4 @@
-"""What `galera-swarm connect` prints, given unchanged to the real drivers."""
+"""Tests what `galera-swarm connect` prints, given unchanged to the real drivers."""
 
 import re
 import shutil

@@ -11,7 +11,8 @@ NAME = "front"
 
 @pytest.fixture(scope="package")
 def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    """Three servers, ordered by the first `up` of the first module that asks; destroyed after the last one.
+    """Yield three servers, ordered by the first `up` of the first module that asks; destroyed after the last
+    one.
 
     A module brings up what it needs, its tests run in order, and it leaves three Synced members behind.
     """

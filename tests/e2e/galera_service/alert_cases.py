@@ -91,7 +91,7 @@ def gone(*numbers: int) -> dict[str, str]:
 
 
 def unanswered(mysql_up: str, up: str) -> dict[str, str]:
-    """No member has metrics of its own for the last ten minutes."""
+    """Return series in which no member has metrics of its own for the last ten minutes."""
     rest = {
         labels: f"{values.removesuffix('x600')}x590 _x10"
         for labels, values in WELL.items()

@@ -103,7 +103,7 @@ _ONLY_MARIADB = (
 
 
 def create(source: Server) -> None:
-    """As root, on a server without these databases."""
+    """Create the databases as root, on a server that does not have them yet."""
     for statement in (*_TABLES, *_PROGRAMS, *(() if source.is_mysql else _ONLY_MARIADB)):
         source.rows(statement)
     draw = random.Random(1)  # noqa: S311 -- test data

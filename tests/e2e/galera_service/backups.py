@@ -140,7 +140,7 @@ class Agents:
             docker("rm", "-f", "-v", self.name(n), self.prover(n), check=False)
 
     def until(self, what: str, ask: Callable[[], bool], seconds: float) -> None:
-        """As `eventually`, but less often: each question starts Python and restic or the SQL client."""
+        """Wait like `eventually`, but poll less often: each starts Python, and restic or the SQL client."""
         eventually(what, lambda: ask() or bool(time.sleep(1.5)), seconds)  # type: ignore[func-returns-value]
 
     def answers(self, n: int) -> bool:
@@ -172,7 +172,7 @@ class Agents:
         return output
 
     def await_stream(self, n: int) -> None:
-        """Until mariadb-backup reads the member's data; it needs some seconds for that."""
+        """Wait until mariadb-backup reads the member's data, which takes it some seconds."""
         begun = "until grep -qsx mariadb-backup /proc/[0-9]*/comm; do sleep 0.1; done"
         docker("exec", self.name(n), "timeout", "100", "sh", "-c", begun)
 
@@ -318,7 +318,7 @@ def last_gtid(members: Members, n: int = 1) -> str:
 
 @contextmanager
 def writing(members: Members) -> Iterator[Ledger]:
-    """Clients that write during the block; afterwards every member has all their rows."""
+    """Write during the block, and assert afterwards that every member has all rows."""
     with Ledger(members, (1,)) as ledger:
         eventually("the first rows", lambda: len(ledger.acknowledged) > 10)
         yield ledger
@@ -330,7 +330,7 @@ def writing(members: Members) -> Iterator[Ledger]:
 
 @contextmanager
 def rest_server(members: Members, size: str) -> Iterator[str]:
-    """restic's REST server on a disk of that size; yields its URL."""
+    """Run restic's REST server on a disk of that size, and yield its URL."""
     name = f"{members.prefix}-rest"
     docker(
         *("run", "--detach", "--name", name, "--network", members.prefix, f"--tmpfs=/data:size={size}"),

@@ -38,13 +38,13 @@ class Balancers:
     endpoints: list[Endpoint] = field(default_factory=list)
 
     def start(self, count: int, segments: Sequence[int] = (), *, client_address: bool = False) -> None:
-        """segments: of each one, for members in several datacenters."""
+        """Start load balancers. `segments` has the segment of each, for members in several datacenters."""
         build_image(IMAGE)
         for number in range(1, count + 1):
             self.replace(number, segments[number - 1] if segments else None, client_address=client_address)
 
     def replace(self, number: int, segment: int | None = None, *, client_address: bool = False) -> None:
-        """A new container, after the graceful stop of the former one."""
+        """Stop a load balancer gracefully, and start a new container for it."""
         name, peers = self.name(number), f"{self.members.prefix}-peers"
         plan = BalancerPlan(
             members_name=peers,
@@ -85,7 +85,7 @@ class Balancers:
         return f"{self.members.prefix}-balancer-{number}"
 
     def writers(self) -> set[str]:
-        """Members behind the writer ports; "nobody" for a port that does not answer."""
+        """Return the members behind the writer ports; "nobody" for a port that does not answer."""
         found = set()
         for endpoint in self.endpoints:
             try:
@@ -133,7 +133,9 @@ class Balancers:
 
     @contextmanager
     def only_reader(self, number: int) -> Iterator[None]:
-        """Meanwhile the first load balancer's reader port sends new connections to that member alone."""
+        """Make the first load balancer's reader port send new connections only to that member during the
+        block.
+        """
         address = self.members.address(number)
         eventually("the reader", lambda: self.servers("reader").get(address, False))
         others = [

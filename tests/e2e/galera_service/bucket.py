@@ -22,13 +22,16 @@ READ_ONLY_CREDENTIALS = CREDENTIALS.replace("-key", "-key-to-read")
 
 @dataclass(frozen=True)
 class Storage:
-    """url: the S3 endpoint. files: the same objects through SeaweedFS' own API, which needs no key."""
+    """A running S3 server.
+
+    url: the S3 endpoint. files: the same objects through SeaweedFS' own API, which needs no key.
+    """
 
     url: str
     files: str
 
     def objects(self, path: str) -> Iterator[tuple[str, int]]:
-        """Path and size of each below, such as `/buckets/shop/a`."""
+        """Yield the path and size of each below, such as `/buckets/shop/a`."""
         asked = urllib.request.Request(
             f"{self.files}{path}/?limit=10000", headers={"Accept": "application/json"}
         )
@@ -52,7 +55,7 @@ class Storage:
 
 @contextmanager
 def s3_storage(members: Members) -> Iterator[Storage]:
-    """With the bucket `shop`, an account for it, and one that may only read."""
+    """Run an S3 server with the bucket `shop`, an account for it, and a read-only account."""
     place, name = members.scratch / "s3", f"{members.prefix}-s3"
     place.mkdir()
     account = {

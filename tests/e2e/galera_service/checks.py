@@ -23,7 +23,7 @@ class Checks:
         return f"{self.members.prefix}-checks"
 
     def start(self) -> None:
-        """In a new container, as when the swarm has moved it."""
+        """Start the agent in a new container, as when the swarm has moved it."""
         of = self.members
         build_image(Backup().agent_image)
         docker("rm", "-f", self.name, check=False)
@@ -38,7 +38,7 @@ class Checks:
         eventually("the first comparison", lambda: self.report().schemas.time > 0)
 
     def report(self) -> Report:
-        """As `status` reads it."""
+        """Return the agent's report as `status` reads it."""
         return newest([ask_checks(FakeServer(self.members, 1), self.name)])
 
     def differences(self) -> dict[str, list[str]]:
@@ -48,7 +48,10 @@ class Checks:
 
 @contextmanager
 def checked(members: Members, *, is_hasty: bool = True) -> Iterator[Checks]:
-    """is_hasty: it hardly rests between comparisons, which take long on a busy machine."""
+    """Run the agent during the block.
+
+    With `is_hasty` it hardly rests between comparisons, which are slow under load.
+    """
     checks = Checks(members, is_hasty)
     try:
         checks.start()

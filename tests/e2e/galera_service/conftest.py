@@ -29,13 +29,13 @@ def pytest_runtest_call(item: pytest.Function) -> Generator[None, None, None]:
 
 @pytest.fixture(scope="session")
 def database_image() -> None:
-    """The sandbox provides the image. Its servers belong to the stacks, which run concurrently."""
+    """Provide the members' image without the sandbox's servers, which belong to concurrent stacks."""
     build_image(IMAGE)
 
 
 @pytest.fixture
 def members(database_image: None, tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Members]:
-    """Plain containers of this machine."""
+    """Yield members that are plain containers on this machine."""
     yield from closed_at_the_end(Members(scratch=tmp_path), request)
 
 
@@ -65,7 +65,7 @@ def closed_at_the_end(made: Members, request: pytest.FixtureRequest) -> Iterator
 def backed_up(
     database_image: None, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Members]:
-    """Three members that start as in a stack with backups, whose agents verify them."""
+    """Yield three members that start as in a stack with backups, whose agents verify them."""
     made = Members(scratch=tmp_path_factory.mktemp("backed-up"), entrypoint="/opt/beside")
     user: Path = made.scratch / "user.cnf"
     user.write_text(user.read_text() + Backup(enabled=True).server_options(""))
@@ -95,7 +95,7 @@ def agents(backed_up: Members, request: pytest.FixtureRequest) -> Iterator[Agent
 
 @pytest.fixture(scope="module")
 def watching(lasting: Members, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watching]:
-    """Three members with load balancers and monitoring."""
+    """Yield three members with load balancers and monitoring."""
     lasting.bootstrap(1, 2, 3)
     made = Watching(lasting, tmp_path_factory.mktemp("watching"))
     try:

@@ -35,7 +35,7 @@ PRELOAD = ["LD_PRELOAD=/run/secrets/libfaketimeMT.so.1", "DONT_FAKE_MONOTONIC=1"
 
 @contextmanager
 def prepared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Agents]:
-    """Members and agents that have yet to start. The members' certificate expired a year ago."""
+    """Yield members and agents that have yet to start. The members' certificate expired a year ago."""
     build_image(image := Database().effective_image)
     sysbench.build(FAKETIME, Path(__file__).with_name("faketime"))
     scratch, authority = tmp_path_factory.mktemp("degraded"), Authority(tmp_path_factory.mktemp("tls"))

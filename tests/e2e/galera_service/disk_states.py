@@ -29,7 +29,7 @@ def with_table(members: Members, *numbers: int, more: tuple[str, ...] = ()) -> N
 
 
 def assert_rows(members: Members, count: int) -> str:
-    """Every member has that many rows and the same definition, which is returned."""
+    """Assert that every member has that many rows and the same definition, which is returned."""
     numbers = sorted(members.started)
     counts = [members.sql(n, "SET STATEMENT wsrep_sync_wait=1 FOR SELECT COUNT(*) FROM d.t") for n in numbers]
     assert counts == [((count,),)] * len(numbers)

@@ -35,7 +35,7 @@ class FakeServer(Session):
         return socket.create_connection((self._members.address(self._n), port))
 
     def open_command(self, command: str) -> Any:
-        """A plain member publishes no port, so it is found by its name."""
+        """Run a command on this machine. A plain member publishes no port, so it is found by its name."""
         command = command.replace("publish=3306", f"name=^{self._members.name(self._n)}$")
         ours, theirs = socket.socketpair()
         with theirs:

@@ -79,7 +79,7 @@ class Followers:
             self.started.remove(n)
 
     def report(self) -> AgentReport:
-        """`server` is the number of the member that replicates."""
+        """Return the agents' report. `server` is the number of the member that replicates."""
         found = []
         for n in sorted(self.started):
             if text := docker(
@@ -113,7 +113,9 @@ class Followers:
 
     @contextmanager
     def paused(self, n: int) -> Iterator[None]:
-        """The moment after a comparison: the replica only receives, and the agent has not yet noticed."""
+        """Recreate the moment after a comparison: the replica only receives, and the agent has not noticed
+        yet.
+        """
         lock = "/run/galera-swarm-replication/lock"
         # The agent waits for the deleted lock, while a command gets a new one.
         hold = f"until ls -l /proc/1/fd | grep -q {lock}; do sleep 0.1; done; rm {lock}; echo held; cat"
@@ -125,7 +127,7 @@ class Followers:
             yield
 
     def cut_over(self) -> str:
-        """On a starved machine a cutover runs out of time and is undone, as it should be."""
+        """Cut over. On a starved machine a cutover runs out of time and is undone, as it should be."""
         for _ in range(5):
             self.awaited("following")
             status, output = self.run("cutover")
@@ -144,7 +146,10 @@ class Followers:
 
 @contextmanager
 def cluster(scratch: Path, *numbers: int, server_id: int | None, later: bool = False) -> Iterator[Followers]:
-    """Synced members with a binary log, and no agents yet. later: a rolling restart has turned the log on."""
+    """Yield synced members with a binary log, and no agents yet.
+
+    later: a rolling restart has turned the log on.
+    """
     for image in (IMAGE, Backup().agent_image):
         build_image(image)
     members = Members(scratch=scratch, image=IMAGE)
@@ -230,7 +235,7 @@ class Shop:
                 index = (index + 1) % len(self.logins)
 
     def verify(self, login: Login) -> None:
-        """Once the writes have stopped: each of the hosts gets every transaction exactly once."""
+        """Assert, once the writes have stopped, that each host gets every transaction exactly once."""
         wanted = {write[0] for write in self.acknowledged}
 
         def has_all(server: Server) -> bool:

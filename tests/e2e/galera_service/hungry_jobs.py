@@ -68,7 +68,10 @@ def limit_memory(members: Members, n: int, megabytes: int) -> None:
 
 
 def await_guard(members: Members, n: int) -> None:
-    """A member notices a new limit within a second, and then opens the session that ends others."""
+    """Wait until the member's memory guard is ready.
+
+    A member notices a new limit within a second, and then opens the session that ends others.
+    """
     asked = "SELECT 1 FROM information_schema.processlist WHERE user = 'mysql' AND time > 0"
     eventually("the guard's session", lambda: bool(members.sql(n, asked)))
 

@@ -41,7 +41,7 @@ class Mails:
 
 
 class Posts(BaseHTTPRequestHandler):
-    """Any path."""
+    """Accepts a POST to any path."""
 
     def do_POST(self) -> None:
         """Prints path and content."""

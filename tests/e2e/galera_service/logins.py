@@ -37,7 +37,10 @@ def _container(members: Members, image: str, program: str) -> list[str]:
 
 
 def command(driver: str, members: Members, room: Path) -> list[str]:
-    """The drivers that end in `-tls` have no CA certificate: the password has to verify the server."""
+    """Return a driver's command line.
+
+    The drivers that end in `-tls` have no CA certificate: the password has to verify the server.
+    """
     host = members.address(1)
     match driver.split("-"):
         case ["mariadb", *tls]:

@@ -178,7 +178,7 @@ class Members:
         docker("update", "--restart", "on-failure", *map(self.name, numbers))
 
     def kill(self, *numbers: int) -> None:
-        """kill -9 of whole containers, all of them in one call."""
+        """Kill whole containers with SIGKILL, all in one call."""
         docker("kill", *map(self.name, numbers))
 
     def stop(self, n: int) -> float:
@@ -219,7 +219,7 @@ class Members:
 
     @contextlib.contextmanager
     def connection(self, n: int, seconds: int = 3) -> Iterator["pymysql.Connection[pymysql.cursors.Cursor]"]:
-        """seconds: for each answer."""
+        """Yield a connection as root. `seconds` is the timeout for each answer."""
         made = Connection(
             host=self.address(n),
             user="root",
@@ -238,7 +238,7 @@ class Members:
             return tuple(cursor.fetchall())
 
     def root_client(self, n: int, statement: str, *, check: bool = True) -> str:
-        """SQL through the member's socket, where even a member that rejects queries can be set right.
+        """Run SQL through the member's socket, where even a member that rejects queries can be repaired.
 
         Poll without `check` while a member turns read-only: it closes the sessions that are logging in.
         """
@@ -332,7 +332,7 @@ class Ledger:
         return max((b - a for a, b in zip([since, *moments], moments, strict=False)), default=float("inf"))
 
     def verify(self, *numbers: int) -> None:
-        """Every acknowledged row is on every one of these members."""
+        """Assert that every acknowledged row is on every one of these members."""
         wanted = {row for _, row in self.acknowledged}
         assert wanted, "nothing was written"
         for n in numbers:

@@ -57,7 +57,7 @@ class Dice:
             rows(connection, statement)
 
     def roll(self) -> None:
-        """One statement or transaction."""
+        """Run one random statement or transaction."""
         self._serial += 1
         steps: list[Callable[[str], list[str]]] = [
             *(self._insert, self._insert, self._insert, self._update, self._delete, self._transaction),
@@ -149,8 +149,9 @@ class Dice:
 
 
 def everything(connection: Any) -> dict[str, object]:
-    """Definitions and rows, with their history. A member's next AUTO_INCREMENT depends on its place in the
-    view.
+    """Return all definitions and rows, with their history.
+
+    A member's next AUTO_INCREMENT depends on its place in the view.
     """
     rows(connection, "SET time_zone = '+00:00'")
     rows(connection, f"USE {SCHEMA}")

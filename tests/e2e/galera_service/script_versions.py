@@ -19,7 +19,7 @@ def released(commit: str, into: Path) -> Path:
 
 
 def shipped(into: Path) -> Path:
-    """Today's scripts as a stack gets them, without comments."""
+    """Return today's scripts as a stack gets them, without comments."""
     for name, text in script_texts("mariadb").items():
         (into / name).parent.mkdir(parents=True, exist_ok=True)
         (into / name).write_text(text)

@@ -13,7 +13,10 @@ FILLER = "/var/lib/mysql/lost+found/filler"
 
 @contextmanager
 def small_disks(members: Members, numbers: Sequence[int]) -> Iterator[None]:
-    """A further container for each volume keeps it mounted, and so its data, while the member is down."""
+    """Put the members' volumes on small file systems.
+
+    A further container for each volume keeps it mounted, and so its data, while the member is down.
+    """
     try:
         for n in numbers:
             docker(

@@ -87,7 +87,7 @@ class Source:
         eventually(f"{self.kind} exits", self._has_exited)
 
     def lose_log_after(self, file: str, size: int) -> None:
-        """A power cut before the end of the binary log has reached the disk."""
+        """Simulate a power cut before the end of the binary log has reached the disk."""
         self.stop("KILL")
         docker("exec", self.name, "truncate", f"--size={size}", f"/var/lib/mysql/{file}")
         self.start()
@@ -150,7 +150,7 @@ def _at_hand(image: str) -> str:
 
 
 def _mysql_image() -> str:
-    """Built once from conda-forge's package; without micromamba, the official image."""
+    """Return the MySQL image: built once from conda-forge, or the official one without micromamba."""
     image, official = f"galera-swarm-mysql:{MYSQL_VERSION}", f"mysql:{MYSQL_VERSION}"
     if docker("images", "--quiet", image):
         return image

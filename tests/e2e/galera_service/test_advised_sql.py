@@ -55,7 +55,9 @@ def source(request: pytest.FixtureRequest) -> Iterator[Source]:
 
 
 def findings(source: Source, database: str) -> list[str]:
-    """For a cluster like the source, but without encryption keys and without one collation."""
+    """Return the findings for a cluster like the source, but without encryption keys and without one
+    collation.
+    """
     with source.root.connect() as session:
         cluster = read_cluster(session)
         cluster = replace(cluster, can_encrypt=False, collations=cluster.collations - {"utf8mb4_polish_ci"})

@@ -58,7 +58,7 @@ def start_nodes(directory: Path) -> None:
 
 
 def start_prometheus(directory: Path) -> None:
-    """With the stack's job for Aerospike, and no other job."""
+    """Start Prometheus with only the stack's job for Aerospike."""
     targets = config.Targets(
         members=[],
         members_alias="",

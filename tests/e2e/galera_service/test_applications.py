@@ -34,7 +34,10 @@ FLOW_CONTROL = (
 
 @pytest.fixture(scope="module")
 def balancers(lasting: Members) -> Iterator[Balancers]:
-    """The table `big` overfills the buffers of a dump's output, and is dumped between two equal counters."""
+    """Provide load balancers in front of members with test data.
+
+    The table `big` overfills the buffers of a dump's output, and is dumped between two equal counters.
+    """
     lasting.settings = DEFAULT_TIMEOUTS
     options = ("log_bin", "log_slave_updates", "net_write_timeout=600", "lock_wait_timeout=10")
     (lasting.scratch / "user.cnf").write_text("\n".join(["[mysqld]", *options, ""]))
@@ -57,7 +60,9 @@ def balancers(lasting: Members) -> Iterator[Balancers]:
 
 @pytest.fixture(autouse=True)
 def undisturbed(balancers: Balancers) -> Iterator[None]:
-    """The writer keeps its role, no member closes its sessions, and flow control ends as it began."""
+    """Assert that the writer keeps its role, no member closes its sessions, and flow control ends as it
+    began.
+    """
     members = balancers.members
     assert balancers.agreed() == "galera-1"
     before = members.sql(1, FLOW_CONTROL), members.evidence(1).count("hands the writer role over")
@@ -108,7 +113,7 @@ def application(balancers: Balancers) -> Iterator[list[float]]:
 
 
 def client(balancers: Balancers, image: str, program: str, port: int, *mounts: str) -> list[str]:
-    """The arguments of `docker` that run a client of a load balancer's port."""
+    """Return the arguments of `docker` that run a client of a load balancer's port."""
     return [
         *("run", "--rm", f"--network={balancers.members.prefix}", *mounts, f"--entrypoint={program}", image),
         *(
@@ -122,7 +127,7 @@ def client(balancers: Balancers, image: str, program: str, port: int, *mounts: s
 
 @contextmanager
 def slow_dump(balancers: Balancers, port: int, options: str) -> Iterator[None]:
-    """The dump's output is not read during the block, nor for HELD_SECONDS. Then it is restored."""
+    """Start a dump, and do not read its output during the block or for HELD_SECONDS. Then restore it."""
     members = balancers.members
     command = ["docker", *client(balancers, members.image, "mariadb-dump", port), *options.split(), "shop"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as dump:

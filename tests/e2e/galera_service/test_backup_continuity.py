@@ -34,7 +34,7 @@ SETTINGS = ("BACKUP_STORE_DIR=/store", "BACKUP_FREE_PERCENT=1", "BACKUP_ARCHIVE_
 
 @pytest.fixture(scope="module")
 def agents(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Agents]:
-    """The repository starts as a power cut during `restic init` leaves it."""
+    """Provide the agents. The repository starts as a power cut during `restic init` leaves it."""
     build_image(image := Database().effective_image)
     scratch = tmp_path_factory.mktemp("continuity")
     members = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE])

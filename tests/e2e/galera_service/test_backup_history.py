@@ -37,7 +37,7 @@ def line(agents: Agents) -> str:
 
 @pytest.fixture
 def sharing(tmp_path: Path) -> Iterator[list[Agents]]:
-    """Production and staging: one member each, with the same cluster name and repository."""
+    """Provide a production and a staging member, with the same cluster name and repository."""
     build_image(image := Database().effective_image)
     with ExitStack() as stack:
         made = []
@@ -163,7 +163,7 @@ def roll(members: Members) -> None:
 
 @pytest.fixture(scope="module")
 def pair(backed_up: Members, agents: Agents) -> None:
-    """Two members are enough from here on."""
+    """Provide two members, which are enough for the following tests."""
     agents.follow_a_restore()
     agents.remove(3)
     agents.started.remove(3)

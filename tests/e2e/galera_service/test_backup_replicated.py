@@ -81,7 +81,10 @@ class Source:
 
 @pytest.fixture(scope="module")
 def source(backed_up: Members, agents: Agents) -> Iterator[Source]:
-    """The cluster has a copy of its first transactions, is read-only, and follows it through galera-2."""
+    """Provide a source.
+
+    The cluster has a copy of its first transactions, is read-only, and follows it through galera-2.
+    """
     build_image(image := Database().effective_image)
     options = "--no-defaults --user=mysql --datadir=/var/lib/mysql"
     script = (
@@ -111,7 +114,7 @@ def source(backed_up: Members, agents: Agents) -> Iterator[Source]:
 
 
 def await_role(members: Members, *, read_only: bool) -> None:
-    """Of all members, and of root's privilege to ignore it."""
+    """Wait until all members have the role, and root's privilege to ignore it agrees with it."""
     asked = (
         "SELECT @@read_only NOT IN ('0', 'OFF'), COUNT(*) FROM information_schema.user_privileges"
         " WHERE grantee LIKE '_root_@_\\\\%_' AND privilege_type = 'READ_ONLY ADMIN'"

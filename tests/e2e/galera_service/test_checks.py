@@ -60,7 +60,7 @@ def await_blockage(checks: Checks) -> Blockage:
 
 
 def stays_green(checks: Checks) -> None:
-    """For longer than it takes to report blocked writes."""
+    """Assert that the agent reports no problem for longer than it takes to report blocked writes."""
     until = time.time() + BLOCKED_SECONDS + 8
 
     def is_over() -> bool:
@@ -124,7 +124,7 @@ def test_the_objects_that_are_reported_for_their_definer_are_those_that_fail(
 
 
 def start_pass(checks: Checks) -> None:
-    """As if the next pass were due."""
+    """Start the next pass as if it were due."""
     docker("stop", checks.name)
     checks.members.sql(1, f"UPDATE {TABLE} SET value = JSON_SET(value, '$.due', 0) WHERE name = 'rows'")
     checks.start()

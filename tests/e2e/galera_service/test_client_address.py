@@ -59,7 +59,10 @@ def trusted(members: Members, n: int) -> set[str]:
 
 
 def switch(balancers: Balancers, *, on: bool) -> None:
-    """One after the other. The second has the configuration for several datacenters."""
+    """Switch the load balancers one after the other.
+
+    The second has the configuration for several datacenters.
+    """
     password = balancers.members.password
     with reconnecting(balancers.endpoints, password):
         for number in (1, 2):

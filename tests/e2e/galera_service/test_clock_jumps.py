@@ -40,7 +40,7 @@ def set_clock(agents: Agents, days: int) -> None:
 
 @pytest.fixture(scope="module")
 def agents(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Agents]:
-    """Backups are daily, so one is due after each jump."""
+    """Provide the agents. Backups are daily, so one is due after each jump."""
     with prepared(tmp_path_factory) as made:
         set_clock(made, 0)
         made.members.settings = [*made.members.settings, *CLOCK]

@@ -32,7 +32,7 @@ CROWDED = "/dev/shm/galera-swarm/crowded.cnf"
 
 @contextmanager
 def exhausted(members: Members, n: int, user: str = "root") -> Iterator[None]:
-    """Any connection that becomes free is taken at once. root takes the administrator's, too."""
+    """Use up all connections during the block, even the administrator's, and take any that is freed."""
     held, refusals, stop = [], list[str](), threading.Event()
     address, password = members.address(n), members.password.encode() * (user == "root")
 

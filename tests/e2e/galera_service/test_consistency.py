@@ -62,7 +62,7 @@ ZOO = f"""
     scope="module", params=["mariadb:11.8", pytest.param("mariadb:10.11", marks=pytest.mark.long)]
 )
 def cluster(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
-    """Three members with the binary log of a stack with backups."""
+    """Yield three members with the binary log of a stack with backups."""
     build_image(request.param)
     made = Members(scratch=tmp_path_factory.mktemp("consistency"), image=request.param)
     made.settings = ["GALERA_GCACHE_MB=32"]

@@ -169,7 +169,7 @@ def test_an_earlier_create_select_costs_no_sst(three: Members) -> None:
 
 
 def leave_rows_on_the_third(members: Members) -> None:
-    """All crash, and only galera-3 has applied five acknowledged rows."""
+    """Crash all members after only galera-3 has applied five acknowledged rows."""
     with members.connection(1, 60) as connection, members.connection(2, 60) as two:
         for dump in (connection, two):
             dump.query("FLUSH TABLES WITH READ LOCK")
@@ -212,7 +212,9 @@ def test_the_files_of_an_ist_and_of_an_sst(three: Members) -> None:
 
 
 def crash_in_the_bootstrap(members: Members, n: int) -> None:
-    """Between the moments at which the server erases its position and stores it, it waits for notify."""
+    """Crash a member during the bootstrap, after its server has erased the position and before it stores it
+    again.
+    """
     slow = members.scratch / f"notify-{secrets.token_hex(4)}"
     slow.write_text("#!/bin/sh\ntouch /tmp/notified; exec sleep 600\n")
     slow.chmod(0o755)
@@ -298,7 +300,7 @@ def test_other_sizes_crash_during_an_alter(members: Members, size: int) -> None:
 
 
 def vote_out_the_third(members: Members, row: int) -> None:
-    """It has a row of its own, and no room for a second copy of its data."""
+    """Get galera-3 voted out: it has a row of its own, and no room for a second copy of its data."""
     locally(members, 3, f"INSERT INTO d.t VALUES ({row})")
     free = int(members.inside(3, f"df -m --output=avail {DATA} | tail -n 1"))
     members.inside(3, f"mkdir -p $(dirname {FILLER}); fallocate -l {free - 100}M {FILLER}")

@@ -34,7 +34,7 @@ DELIMITER ;
 def members(
     database_image: None, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Members]:
-    """Three members bootstrapped with a dump, whose events are enabled in the data of each."""
+    """Yield three members bootstrapped with a dump, whose events are enabled in the data of each."""
     for made in closed_at_the_end(Members(tmp_path_factory.mktemp("events")), request):
         # With streaming replication, a write would wait for its turn before its COMMIT.
         streaming = "wsrep_trx_fragment_unit = rows\nwsrep_trx_fragment_size = 1\n"
@@ -76,7 +76,7 @@ def goes_on(members: Members, n: int, event: str = "dumped") -> None:
 
 
 def await_due_time(members: Members, n: int) -> None:
-    """Until half a second before the event of the dump is due: that time will fall into a hand-over."""
+    """Wait until half a second before the dump's event is due, so that this time falls into a handover."""
     asked = "SELECT UNIX_TIMESTAMP(NOW(6)) - UNIX_TIMESTAMP(starts) FROM information_schema.EVENTS"
     since = float(str(members.sql(n, f"{asked} WHERE event_name = 'dumped'")[0][0]))
     time.sleep((EVERY - 0.5 - since) % EVERY)

@@ -97,7 +97,7 @@ def poller_sessions(members: Members) -> set[object]:
 
 
 def end_poller_session(members: Members) -> None:
-    """The poller then logs in again, beginning with the monitor account."""
+    """End the poller's session. The poller then logs in again, beginning with the monitor account."""
     for session in poller_sessions(members):
         with suppress(pymysql.OperationalError):  # it has ended by itself
             members.sql(1, f"KILL {session}")

@@ -97,7 +97,7 @@ class Server:
 
 @pytest.fixture(scope="module")
 def servers(lasting: Members) -> Iterator[tuple[Server, Server, Server]]:
-    """One MariaDB without Galera, the writer port, and a member that is not the writer."""
+    """Yield one MariaDB without Galera, the writer port, and a member that is not the writer."""
     sysbench.build(SCHEMAS, Path(__file__).with_name("applications"))
     lasting.settings = DEFAULT_TIMEOUTS
     (lasting.scratch / "user.cnf").write_text("[mysqld]\nlog_bin\nlog_slave_updates\nwsrep_sync_wait=1\n")

@@ -26,7 +26,7 @@ def audited(lasting: Members) -> Members:
 
 
 def metrics(members: Members) -> list[str]:
-    """As Prometheus asks for them; none while the exporter starts."""
+    """Return the metrics as Prometheus would scrape them; none while the exporter starts."""
     host = address_of(f"{members.prefix}-members", members.prefix)
     login = {"Authorization": "Basic " + base64.b64encode(f"{config.PAGE_USER}:{PASSWORD}".encode()).decode()}
     with suppress(OSError), closing(http.client.HTTPConnection(host, config.MEMBERS_PORT, 60)) as exporter:

@@ -54,7 +54,7 @@ def await_slow_log(members: Members, n: int, name: str = "slow.log") -> None:
 
 @pytest.fixture
 def read(pair: Members, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]) -> Read:
-    """This machine takes the place of the members' server."""
+    """Read a member's logs. This machine takes the place of the members' server."""
     fake_host = SimpleNamespace(
         name="db-1",
         members={f"galera-{n}": pair.name(n) for n in (1, 2)},

@@ -20,7 +20,10 @@ ALL = (1, 2, 3)
 def balancers(
     database_image: None, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Balancers]:
-    """Three members and a load balancer that met by name. Then the name goes, and the addresses stay."""
+    """Yield three members and a load balancer that met by name.
+
+    Then the name goes, and the addresses stay.
+    """
     scratch = tmp_path_factory.mktemp("names")
     for members in closed_at_the_end(Members(scratch), request):
         made = Balancers(members, scratch)
@@ -48,7 +51,9 @@ def reconnect(members: Members, n: int) -> None:
 
 
 def kill_and_occupy(members: Members, *numbers: int) -> None:
-    """Idle containers take their addresses, since a swarm gives no new task its predecessor's."""
+    """Kill members and let idle containers take their addresses, since a swarm gives a new task a new
+    address.
+    """
     members.kill(*numbers)
     for _ in numbers:
         docker(
@@ -62,7 +67,7 @@ def addresses(members: Members) -> set[str]:
 
 
 def await_all_served(balancers: Balancers) -> None:
-    """The reader port has exactly the members, and the writer port leads to one."""
+    """Wait until the reader port has exactly the members, and the writer port leads to one of them."""
     wanted = dict.fromkeys(addresses(balancers.members), True)
     eventually("all members behind the reader port", lambda: balancers.servers("reader") == wanted)
     balancers.agreed()

@@ -84,7 +84,7 @@ def test_a_member_cut_off_waits_and_heals(members: Members) -> None:
 
 
 def promote(members: Members, n: int) -> str:
-    """As `make promote` does it on the member's server."""
+    """Promote a member as `make promote` does on its server."""
     return docker(
         "exec", "--interactive", members.name(n), "bash", "-s", stdin=(SCRIPTS / "promote.sh").read_text()
     )

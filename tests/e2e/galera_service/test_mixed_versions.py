@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 
 def queried(members: Members, n: int) -> Answer:
-    """As `status` asks a member."""
+    """Query a member as `status` does."""
     return parse_answer(docker("exec", "-i", members.name(n), "bash", "-s", stdin=QUERY.read_text()))
 
 

@@ -52,7 +52,7 @@ def test_status_learns_which_alerts_fire(watching: Watching) -> None:
 
 @contextmanager
 def paused(watching: Watching, *roles: str) -> Iterator[None]:
-    """These programs take connections, and never answer."""
+    """Pause these programs during the block, so that they accept connections but never answer."""
     names = [f"{watching.members.prefix}-{role}" for role in roles]
     docker("pause", *names)
     try:
@@ -123,7 +123,7 @@ def fill_etcd(watching: Watching) -> None:
 
 @contextmanager
 def a_locked_table(members: Members) -> Iterator[None]:
-    """The first member inserts rows while the third locks the table for a second at a time.
+    """Insert rows on the first member while the third locks the table for a second at a time.
 
     That makes the third member slow. It may not examine stalls meanwhile, or it would lift its flow control.
     """
@@ -243,7 +243,7 @@ def test_members_are_lost_and_come_back(watching: Watching, diary: Diary) -> Non
 
 
 def a_person_understands(watching: Watching) -> None:
-    """The mail and the post about a lost quorum, which Alertmanager sends after half a minute."""
+    """Check the mail and the post about a lost quorum, which Alertmanager sends after half a minute."""
     summary = "The database has lost its quorum, and no member accepts writes"
     helps = "docs/runbooks/cluster.md#quorum-is-lost"
 

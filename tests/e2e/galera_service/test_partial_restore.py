@@ -43,7 +43,7 @@ def restore(agents: Agents, into: str, to: str, *, database: str = "", tables: S
 
 
 def content(pair: Members, n: int, database: str) -> dict[str, object]:
-    """Of the tables of shop.sql."""
+    """Return the content of the tables of shop.sql."""
     columns = {
         "orders": "*, hidden FROM {}",
         "kinds": "*, f + 0e0, e + 0 FROM {}",

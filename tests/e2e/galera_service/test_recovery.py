@@ -245,7 +245,7 @@ def test_a_joiner_whose_donor_loses_its_power(members: Members) -> None:
 
 
 def begin_a_slow_sst(members: Members) -> None:
-    """Two members and data; the third has begun to receive it, and will for some time."""
+    """Start two members with data, and a third whose SST will last for some time."""
     members.bootstrap(1, 2)
     make_slow_donors(members, 1, 2)
     members.start(3)

@@ -70,7 +70,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReq
 
 @pytest.fixture(scope="module", params=KINDS)
 def source(cluster: Members, request: pytest.FixtureRequest) -> Iterator[Source]:
-    """The account `replica` needs no client plugin, which the members' image may lack."""
+    """Provide a source. The account `replica` needs no client plugin, which the members' image may lack."""
     is_mysql = request.param == "mysql:8"
     with source_server(request.param, cluster.prefix, *["--mysql-native-password=ON"] * is_mysql) as made:
         with made.root.connect() as session:
@@ -96,7 +96,7 @@ def copy(
 
 @contextmanager
 def repeating(*work: tuple[Login, Callable[[Server], object]]) -> Iterator[None]:
-    """Each in a session of its own, until the block ends."""
+    """Repeat each statement in a session of its own until the block ends."""
     stop = threading.Event()
 
     def run(account: Login, step: Callable[[Server], object]) -> None:
@@ -125,7 +125,7 @@ def transfer(session: Server) -> None:
 
 @contextmanager
 def replica(source: Source, cluster: Members, position: Position) -> Iterator[Callable[..., Comparison]]:
-    """Member 1 replicates from that position. Yields the comparison, which takes `progress`."""
+    """Let member 1 replicate from that position. Yield the comparison, which takes `progress`."""
     with login(cluster).connect() as control:
         start = (
             f"MASTER_USE_GTID = no, MASTER_LOG_FILE = '{position.file}', MASTER_LOG_POS = {position.offset}"
@@ -199,7 +199,7 @@ def test_everything_arrives_and_replication_continues_from_the_position(
 
 @pytest.fixture
 def small(source: Source) -> Source:
-    """With a new database `small`."""
+    """Provide the source with a new database `small`."""
     source.sql(
         *("DROP DATABASE IF EXISTS small", "CREATE DATABASE small", "USE small"),
         *(
@@ -316,7 +316,7 @@ def test_a_job_that_recreates_a_scratch_table_does_not_fail_the_copy(
 
 @contextmanager
 def stuck_in_a_table(source: Source, cluster: Members, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """A copy of `small` cannot load the rows of its table `wide`, and so keeps reading it."""
+    """Start a copy of `small` that cannot load the rows of its table `wide`, and so keeps reading it."""
     source.sql("CREATE TABLE small.wide (id INT PRIMARY KEY, b LONGBLOB) SELECT id, a AS b FROM shop.blobs")
     create = copying_schema.Builder.before_rows
     with login(cluster).connect() as blocker:

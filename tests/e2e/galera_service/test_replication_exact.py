@@ -53,7 +53,7 @@ def equal(target: Followers) -> None:
 
 
 def survives_heartbeats(target: Followers) -> None:
-    """The replica's connection lasts through two heartbeats of the idle source."""
+    """Check that the replica's connection lasts through two heartbeats of the idle source."""
     counter = "SHOW GLOBAL STATUS LIKE 'Slave_received_heartbeats'"
     n = int(target.report().server)
 

@@ -351,7 +351,7 @@ def test_the_sources_account_statements_reach_no_member(pair: Members, sources: 
 
 
 def keep_writing(source: Source, stop: threading.Event) -> None:
-    """Applying any of these twice, or not at all, shows in the result."""
+    """Run writes whose result shows if any of them is applied twice or not at all."""
     chance = random.Random(33)  # noqa: S311
     with source.root.connect() as client:
         client.rows("USE unreplicated")

@@ -18,7 +18,7 @@ def run(*words: object) -> str:
 
 @pytest.fixture
 def cut_power(members: Members) -> Iterator[Callable[[], None]]:
-    """galera-1 has a loop device. A power cut leaves it as it was before it was unmounted."""
+    """Cut the power of galera-1, whose loop device then has the content from before it was unmounted."""
     disk, left = members.scratch / "disk", members.scratch / "left"
     run("mkfs.ext4", "-q", disk, "400M")
     loop = run("losetup", "--find", "--show", disk)

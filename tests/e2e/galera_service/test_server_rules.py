@@ -17,7 +17,7 @@ ELSEWHERE = ("of /var/lib/docker is full", "of /my backups", "not valid JSON", "
 
 
 def series(damage: Damage) -> dict[str, str]:
-    """What Prometheus scrapes from that server for 20 minutes."""
+    """Return what Prometheus scrapes from that server for 20 minutes."""
     facts = FakeServer("db-1", {"db-1": damage}).run("sh", stdin="print_disks").stdout
     script = priority.program().rpartition("\ncase ")[0] + "\nas_metrics"
     done = subprocess.run(["bash", "-c", script], input=facts, capture_output=True, text=True, check=True)

@@ -82,7 +82,7 @@ def test_the_locks_of_a_lost_load_balancer_or_client_are_freed_and_no_others(bal
 
 
 def move_writes(balancers: Balancers, to: int) -> None:
-    """The older member, galera-1, is taken out or put back."""
+    """Move the writes by taking the older member, galera-1, out of service or putting it back."""
     members = balancers.members
     if 2 not in members.started:
         members.start(2)
@@ -114,7 +114,7 @@ def test_the_next_writer_starts_when_the_writer_ports_sessions_have_ended(balanc
 
 @pytest.fixture
 def direct(balancers: Balancers) -> list[Endpoint]:
-    """Both members' own ports. The pools' account exists, and galera-1 is the writer."""
+    """Provide both members' own ports. The pools' account exists, and galera-1 is the writer."""
     move_writes(balancers, 1)
     pools.create_account(balancers.endpoints[0], balancers.members.password)
     return [Endpoint(f"galera-{n}", balancers.members.address(n), 3306) for n in (1, 2)]

@@ -35,7 +35,7 @@ BUSY_SECONDS = 12.0
 def cluster(
     database_image: None, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Members]:
-    """Three members on small disks, with the binary log that backups turn on."""
+    """Yield three members on small disks, with the binary log that backups turn on."""
     made = Members(tmp_path_factory.mktemp("stall"), settings=["GALERA_GCACHE_MB=64"])
     (made.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
     for members in closed_at_the_end(made, request):
@@ -46,7 +46,10 @@ def cluster(
 
 
 def grow_ledger_file(members: Members) -> None:
-    """On a full disk, the binary log stalls the member, but a table that must grow gets it voted out."""
+    """Grow the ledger's table file in advance.
+
+    On a full disk, the binary log stalls the member, but a table that must grow gets it voted out.
+    """
     Ledger(members, (1,))  # creates the table
     members.sql(1, "INSERT INTO ledger.rows_ SELECT SHA1(seq) FROM ledger.seq_1_to_20000")
     members.sql(1, "DELETE FROM ledger.rows_")
@@ -54,7 +57,10 @@ def grow_ledger_file(members: Members) -> None:
 
 @pytest.fixture
 def members(cluster: Members) -> Iterator[Members]:
-    """A member that was stalled gets a new container: it would delay its next join after a second stall."""
+    """Provide the members.
+
+    A member that was stalled gets a new container: it would delay its next join after a second stall.
+    """
     cluster.synced(*NUMBERS)
     yield cluster
     make_room(cluster, *NUMBERS)
@@ -70,7 +76,7 @@ def code(members: Members, n: int, file: str = REASON_FILE) -> str:
 
 
 def await_writes(ledger: Ledger, rows: int = 100) -> None:
-    """More rows than the receive queue of a stalled member holds."""
+    """Wait for more rows than the receive queue of a stalled member holds."""
     enough = len(ledger.acknowledged) + rows
     eventually(f"{rows} writes", lambda: len(ledger.acknowledged) >= enough, LIMIT_SECONDS)
 
@@ -196,7 +202,7 @@ def test_a_member_paused_for_a_backup_gets_no_new_readers_and_keeps_its_sessions
 
 @contextmanager
 def untouched(members: Members) -> Iterator[None]:
-    """No server is restarted meanwhile."""
+    """Assert that no server is restarted meanwhile."""
 
     def servers() -> list[str]:
         return [members.inside(n, "cat /run/mysqld/mysqld.pid") for n in NUMBERS]
@@ -208,7 +214,7 @@ def untouched(members: Members) -> Iterator[None]:
 
 @contextmanager
 def unsuspected(members: Members) -> Iterator[None]:
-    """No member reports a stall meanwhile."""
+    """Assert that no member reports a stall meanwhile."""
 
     def stalls() -> list[int]:
         return [members.evidence(n).count("stopped applying") for n in NUMBERS]
@@ -235,7 +241,7 @@ def lagging(members: Members, n: int) -> Callable[[], float]:
 
 
 def only_on(members: Members, n: int, rows: int) -> None:
-    """A table that is large on one member alone, so that an ALTER takes long only there."""
+    """Return a table that is large on one member alone, so that an ALTER takes long only there."""
     members.sql(1, "CREATE OR REPLACE TABLE ledger.big (n INT PRIMARY KEY)")
     eventually("the table", lambda: members.sql(n, "SELECT COUNT(*) FROM ledger.big") == ((0,),))
     filled = f"INSERT INTO ledger.big SELECT seq FROM ledger.seq_1_to_{rows}"

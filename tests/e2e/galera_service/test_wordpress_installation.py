@@ -94,7 +94,7 @@ class Site:
 
 @pytest.fixture(scope="module")
 def site(lasting: Members, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    """Its database is that of the test before."""
+    """Provide a site whose database is that of the previous test."""
     build_image(IMAGE)
     lasting.bootstrap(1)
     lasting.root_client(

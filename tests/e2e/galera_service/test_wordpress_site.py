@@ -25,7 +25,7 @@ if (isset($_GET['sheet'])) {
 
 @pytest.fixture(scope="module")
 def site(lasting: Members, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    """Its tables have the prefix `club_`."""
+    """Provide a site whose tables have the prefix `club_`."""
     build_image(IMAGE)
     build_image(HAPROXY)
     lasting.bootstrap(1)

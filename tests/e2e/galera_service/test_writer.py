@@ -24,7 +24,7 @@ KILLED_LIMIT_SECONDS = 20.0
 def balancers(
     database_image: None, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Balancers]:
-    """Three members and two load balancers for all tests here; each leaves all of them running."""
+    """Provide three members and two load balancers for this module. Each test leaves all of them running."""
     scratch = tmp_path_factory.mktemp("writer")
     for members in closed_at_the_end(Members(scratch), request):
         made = Balancers(members, scratch)

@@ -45,7 +45,9 @@ def test_an_up_killed_at_every_stage_is_finished_by_the_next(stack: Stack, tmp_p
 
 
 def _fixed_after_its_refusal(stack: Stack, script: Path) -> None:
-    """A run with a faulty script fails at once with the server's error; the next run continues."""
+    """Check that a run with a faulty script fails at once with the server's error, and that the next run
+    continues.
+    """
     text = "CREATE DATABASE by_script; USE by_script;\nCREATE TABLE t (n INT);\nINSERT INTO t VALUES (1{});\n"
     script.write_text(text.format(", 2"))
     stack.set("database.initScripts", str(script.parent))
@@ -68,6 +70,6 @@ def _endpoint_of_the_first() -> Endpoint:
 
 
 def _root_password() -> str:
-    """Root's password, read from the member."""
+    """Return root's password, read from the member."""
     container = "$(docker ps -q --filter label=com.docker.swarm.service.name=galera-1)"
     return on_node("spine-1", f"docker exec {container} cat /run/secrets/galera_root_password")

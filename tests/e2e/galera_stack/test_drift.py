@@ -12,14 +12,14 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
 
 def recorded_otherwise(resource: dict[str, Any]) -> None:
-    """An edit of the state after which the docker plugin sees a difference in the network."""
+    """Edit the state so that the docker plugin sees a difference in the network."""
     if resource["type"] == "docker:index/network:Network":
         resource["outputs"]["attachable"] = not resource["outputs"]["attachable"]
 
 
 @pytest.fixture(scope="module")
 def cluster(stack: Stack) -> Cluster:
-    """Three Synced members, and nothing to be changed."""
+    """Return three Synced members, and nothing to be changed."""
     stack.up()
     return Cluster.of(stack.outputs())
 

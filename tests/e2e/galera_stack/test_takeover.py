@@ -78,7 +78,7 @@ def volumes_and_networks(cluster: Cluster) -> set[tuple[str, str]]:
 
 
 def take_over(stack: Stack) -> Ledger:
-    """Today's `up` under a writing client: it replaces nothing that holds data, and loses no write."""
+    """Run today's `up` under a writing client. It must replace nothing that holds data, and lose no write."""
     before = stack.outputs()
     cluster = Cluster.of(before)
     kept, rows = volumes_and_networks(cluster), cluster.ask(cluster.members[0], _ROWS)
@@ -136,7 +136,7 @@ def backup_command(stack: Stack, *words: str) -> str:
 
 
 def scraped(outputs: dict[str, Any], at: float) -> dict[tuple[str, str], str]:
-    """Prometheus' sample of `up` for each job and instance at that time."""
+    """Return Prometheus' sample of `up` for each job and instance at that time."""
     figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
     found = figures.ask("query", query="up", time=str(at))["result"]
     return {(sample["metric"]["job"], sample["metric"]["instance"]): sample["value"][1] for sample in found}
@@ -166,7 +166,7 @@ def backups_of(stack: Stack) -> list[str]:
 
 
 def restore(stack: Stack, *options: str) -> None:
-    """Also awaits the backup that follows, since it closes the sessions on its member."""
+    """Restore, and wait for the backup that follows, since it closes the sessions on its member."""
     before = set(backups_of(stack))
     backup_command(stack, "restore", *options, "--yes")
     await_condition("a backup of the restored data", lambda: bool(set(backups_of(stack)) - before), 300)

@@ -61,7 +61,7 @@ def before(stack: Stack) -> int:
 
 @contextmanager
 def _hidden() -> Iterator[None]:
-    """The server runs on, and nothing outside reaches it."""
+    """Make a running server unreachable from outside."""
     assert sandbox("fault", "node", SERVER, "hide").returncode == 0
     try:
         yield

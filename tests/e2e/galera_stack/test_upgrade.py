@@ -35,7 +35,7 @@ def refused(stack: Stack, image: str | None) -> str:
 
 
 def containers(endpoints: list[Endpoint], password: str) -> list[object]:
-    """IDs that change with each start of a member."""
+    """Return the IDs that change with each start of a member."""
     return [ask(endpoint, password, "SELECT @@hostname, @@version") for endpoint in endpoints]
 
 

@@ -11,7 +11,9 @@ DB = "db.service.consul"
 
 
 def names(server: str, name: str) -> set[str]:
-    """IPv4 addresses that the DNS server at an address gives for a name, asked over UDP as `dig` would."""
+    """Return the IPv4 addresses that the DNS server at an address gives for a name, asked over UDP as `dig`
+    would.
+    """
     labels = b"".join(bytes([len(label)]) + label.encode() for label in name.split("."))
     question = struct.pack(">HHHHHH", 0x4711, 0x0100, 1, 0, 0, 0) + labels + b"\0" + struct.pack(">HH", 1, 1)
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client:
@@ -41,7 +43,7 @@ def resolves(hostname: str, name: str) -> set[str]:
 
 
 def api(hostname: str, path: str, *options: str, token: str = "") -> tuple[int, str]:
-    """Status and body of the agent's API on a server; the token goes in on stdin."""
+    """Return the status and body of the agent's API on a server; the token goes in on stdin."""
     words = " ".join(options)
     done = subprocess.run(
         [

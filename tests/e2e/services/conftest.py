@@ -16,7 +16,8 @@ NAME = "services"
 
 @pytest.fixture(scope="package")
 def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    """Three servers, up, each with a member of the database, of etcd and of Consul; destroyed at the end.
+    """Yield three servers, up, each with a member of the database, of etcd and of Consul; destroyed at the
+    end.
 
     The tests of a module run in order, and each leaves everything voting, serving and Synced.
     """

@@ -30,7 +30,7 @@ INDEXES = "smd-show:module=sindex"
 
 @pytest.fixture(scope="module")
 def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    """Four servers, one of them with a database, and an Aerospike cluster of two nodes."""
+    """Yield four servers, one of them with a database, and an Aerospike cluster of two nodes."""
     images = [word for name in (FIRST, SECOND, AGENT) for word in ("--image", name)]
     ready = sandbox("up", *images)
     assert ready.returncode == 0, ready.stderr
@@ -57,7 +57,7 @@ def info(host: str, *commands: str) -> dict[str, str]:
 
 
 def facts(host: str) -> dict[str, str]:
-    """Statistics; none while the node does not answer."""
+    """Return a node's statistics; none while it does not answer."""
     try:
         return pairs(info(host, "statistics")["statistics"])
     except (OSError, InfoError):
@@ -79,12 +79,14 @@ def hosts_of(outputs: dict[str, Any]) -> list[str]:
 
 
 def lost(hosts: list[str]) -> int:
-    """Partitions that lost their last copy, which the fake counts and the real server cannot report."""
+    """Return the partitions that lost their last copy, which the fake counts and the real server cannot
+    report.
+    """
     return max(number(facts(host), "fake_partitions_lost") for host in hosts)
 
 
 def inside(hostname: str, service: str, command: str) -> str:
-    """Output of a command in the container of a service on a server."""
+    """Return the output of a command in the container of a service on a server."""
     label = f"label=com.docker.swarm.service.name={service}"
     return on_node(hostname, f"docker exec $(docker ps -q --filter {label}) {command}")
 

@@ -41,7 +41,7 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
 
 
 def state(stack: Stack, what: str) -> str | None:
-    """Of a row of the status's table of backups."""
+    """Return the state of a row in the backup table of `status`."""
     found = json.loads(run(stack, "status", "--json", status=None))["backup"]
     return found[what]["state"] if what in found else None
 

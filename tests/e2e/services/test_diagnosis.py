@@ -89,7 +89,7 @@ def prometheus(outputs: dict[str, Any]) -> Figures:
 
 
 def silences(outputs: dict[str, Any]) -> list[dict[str, Any]]:
-    """The oldest first."""
+    """Return the silences, oldest first."""
     manager = Figures(url=outputs["monitoring"]["alerts"], password=outputs["monitoringPassword"])
     return sorted(json.loads(manager.read("api/v2/silences")), key=lambda silence: silence["startsAt"])
 

@@ -65,7 +65,7 @@ def newest(outputs: dict[str, Any]) -> Stored:
 
 
 def back_up(stack: Stack, outputs: dict[str, Any]) -> None:
-    """A backup of now. The command waits for one that is running."""
+    """Take a backup now. The command waits for one that is running."""
     now = datetime.now(UTC).replace(microsecond=0)
     make(stack, "backup")
     await_condition("a backup", lambda: newest(outputs).at >= now, timeout=300, every=2)
@@ -86,7 +86,7 @@ def more_rows(ledger: Ledger, count: int = 50) -> set[int]:
 
 
 def last_gtid(cluster: Cluster) -> str:
-    """Of what clients write, on the first member once it has all that others have committed."""
+    """Return the GTID of the clients' last write, read on the first member once it has caught up."""
     connection = connect(cluster.endpoints[0], cluster.password, seconds=30)
     with connection, connection.cursor() as cursor:
         cursor.execute("SET SESSION wsrep_sync_wait = 1")
@@ -95,7 +95,7 @@ def last_gtid(cluster: Cluster) -> str:
 
 
 def all_is_as_the_stack_has_it(stack: Stack, outputs: dict[str, Any]) -> None:
-    """Members, passwords, and a plan without changes."""
+    """Check the members and the passwords, and that a preview shows no change."""
     cluster = Cluster.of(outputs)
     cluster.await_synced(60)  # a backup desyncs its member for a moment
     for endpoint in cluster.endpoints:

@@ -103,7 +103,7 @@ def restorable(stack: Stack) -> str:
 
 
 def refuses_writes(stack: Stack) -> bool:
-    """Even those of an account with all privileges."""
+    """Check that writes are refused, even those of an account with all privileges."""
     with Login(
         hosts=balancers(stack), port=WRITER, user="root", password=stack.outputs()["databaseRootPassword"]
     ).connect(20) as server:

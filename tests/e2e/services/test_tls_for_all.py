@@ -114,7 +114,10 @@ def pages(outputs: dict[str, Any], without: str = "") -> list[str]:
 
 @dataclass
 class Visit:
-    """longest_away_seconds: between two pages that came."""
+    """The record of a client's visits.
+
+    longest_away_seconds: the longest time between two successful pages.
+    """
 
     longest_away_seconds: float = 0.0
     refusals: list[str] = field(default_factory=list)

@@ -12,7 +12,7 @@ from tests.faults.conftest import MEASURED
 
 @pytest.fixture(autouse=True)
 def whole() -> None:
-    """Each test leaves the stack healthy."""
+    """Check that each test leaves the stack healthy."""
 
 
 @pytest.fixture

@@ -30,7 +30,7 @@ class Sites:
 
 @pytest.fixture(autouse=True)
 def whole() -> None:
-    """Each test leaves the stack healthy."""
+    """Check that each test leaves the stack healthy."""
 
 
 @pytest.fixture
@@ -41,7 +41,10 @@ def measured(request: pytest.FixtureRequest) -> list[Figure]:
 
 @pytest.fixture(scope="package")
 def sites(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Sites]:
-    """The delay holds for everything on the private network, the swarm's own traffic included."""
+    """Provide the datacenters.
+
+    The delay holds for everything on the private network, the swarm's own traffic included.
+    """
     changes = {
         "servers__hostnamePrefix": "sites",
         "servers__datacenter": None,

@@ -24,7 +24,7 @@ BULK = "REPLACE INTO bulk.rows_ SELECT seq, RANDOM_BYTES(1024) FROM bulk.seq_1_t
 
 @contextmanager
 def writing(sites: Sites, lost: str = "") -> Iterator[list[Ledger]]:
-    """A client in each datacenter but the lost one writes through its load balancer, and loses no row."""
+    """Write through the load balancer of each datacenter but the lost one, and assert that no row is lost."""
     password = sites.cluster.password
     ports = zip(balancer_ports(sites.outputs, "writer"), sites.hosts.values(), strict=True)
     with ExitStack() as clients:

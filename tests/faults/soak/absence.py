@@ -8,7 +8,10 @@ _FAILURES = f"{VOLUME}/.galera-swarm/sst-failures"
 
 
 def park(cluster: Cluster, member: Member) -> None:
-    """As after many failed SSTs. The member evaluates the last failure's time, so its delay never ends."""
+    """Park a member as after many failed SSTs.
+
+    It evaluates the last failure's time, so its delay never ends.
+    """
     cluster.stop(member)
     cluster.on(member, f"echo 9 EPOCHSECONDS >{_FAILURES} && sync -f {_FAILURES}")
     cluster.start(member)

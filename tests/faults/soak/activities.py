@@ -1,4 +1,4 @@
-"""What the stack is doing when a fault strikes. Each function starts it, and returns how to see it run."""
+"""The activities during which a fault strikes. Each function starts one, and returns a way to see it run."""
 
 import time
 from collections.abc import Callable
@@ -24,7 +24,9 @@ _SCRATCH_SERVER = r"^(mbstream -x -C|mariadb-backup --prepare|mariadbd --default
 
 @dataclass
 class Scene:
-    """held: what the activity holds until the fault is over. needs_up: the configuration has changed.
+    """The state of an activity.
+
+    held: what the activity holds until the fault is over. needs_up: the configuration has changed.
 
     absent: a member that stays away until the others have recovered, and their archive has been checked.
     """
@@ -49,7 +51,10 @@ class Scene:
         return next(member for member in reversed(self.site.cluster.members) if member.name not in taken)
 
     def change(self, key: str, values: tuple[object, object], pattern: str) -> Sign:
-        """`up` with the key's other value. It is running once it has started or ended such a process."""
+        """Start `up` with the key's other value.
+
+        It counts as running once it has started or ended such a process.
+        """
         site, (section, name) = self.site, key.split(".")
         before = processes(site.servers(), pattern).items()
         site.stack.set(key, values[site.stack.config[section].get(name) == values[0]])
@@ -77,7 +82,10 @@ def ddl(scene: Scene, behind: Member | None = None) -> Sign:
 
 
 def ddl_and_dump(scene: Scene) -> Sign:
-    """The member with the dump lacks acknowledged writes, and is the only one that is not running DDL."""
+    """Start DDL and a dump.
+
+    The member with the dump lacks acknowledged writes, and is the only one that is not running DDL.
+    """
     behind = scene.reader()
     scene.held.enter_context(scene.clients.dumping(behind.endpoint, 120))
     locked = time.time()

@@ -1,4 +1,4 @@
-"""What has to hold after a round. Each check yields what does not."""
+"""The checks after a round. Each yields the problems that it finds."""
 
 import json
 import random
@@ -32,7 +32,10 @@ SELECT CONCAT_WS(' ', name, definition) FROM (
 
 
 def all_apply(site: Site) -> bool:
-    """A member that a full disk has stalled is still Synced, until its watchdog restarts it."""
+    """Return whether all members apply writes.
+
+    One that a full disk has stalled is still Synced until it restarts.
+    """
     try:
         for member in site.cluster.members:
             contents(member.endpoint, site.cluster.password)
@@ -42,7 +45,9 @@ def all_apply(site: Site) -> bool:
 
 
 def resync_after_failed_ddl(site: Site, record: Record, since: float) -> Iterator[str]:
-    """Galera ignores DDL that fails for lack of space on some members (docs/explanation/guarantees.md).
+    """Resync the members on which DDL has failed.
+
+    Galera ignores DDL that fails for lack of space on some members (docs/explanation/guarantees.md).
 
     `status` has to report that, and the operator resyncs the members that contradict the client.
     """
@@ -92,12 +97,18 @@ def status_of(site: Site) -> dict[str, Any]:
 
 
 def database_problems(status: dict[str, Any]) -> set[str]:
-    """Clients cannot see backups fail, and alerts outlast their cause."""
+    """Return only the problems of the database.
+
+    Clients cannot see backups fail, and alerts outlast their cause.
+    """
     return set(status["problems"]) - {"backup", "alerts"}
 
 
 def status_afterwards(site: Site, *, is_damaged: bool, was_full: bool) -> Iterator[str]:
-    """was_full: Galera votes a member out that cannot apply a write, and the report awaits the operator."""
+    """Check `status` after a round.
+
+    With `was_full`, Galera may have voted a member out, and that report remains.
+    """
     deadline = time.monotonic() + _PATIENCE_SECONDS
     while problems := database_problems(status := status_of(site)):
         if is_damaged:
@@ -115,7 +126,7 @@ def status_afterwards(site: Site, *, is_damaged: bool, was_full: bool) -> Iterat
 
 
 def succeeds(site: Site, *words: str) -> Iterator[str]:
-    """The command may have to wait for a job that the fault interrupted.
+    """Check that a command succeeds. The command may have to wait for a job that the fault interrupted.
 
     A fault or the clients' DDL may leave a backup without some checksums, which `verify-backup` then names.
     """
@@ -139,7 +150,9 @@ def offered(site: Site) -> list[range]:
 
 
 def restore(site: Site, record: Record, chance: random.Random, begun: float, healed: float) -> Iterator[str]:
-    """The archive goes on, and a moment of this round, or sometimes of any round, is restored exactly."""
+    """Check that the archive continues, and restore a moment of this round, or sometimes of any round,
+    exactly.
+    """
     deadline = time.monotonic() + _PATIENCE_SECONDS
     while not (spans := offered(site)) or max(span.stop for span in spans) < healed:
         if time.monotonic() > deadline:
@@ -154,7 +167,7 @@ def restore(site: Site, record: Record, chance: random.Random, begun: float, hea
 
 
 def archives(site: Site, moment: float, seconds: int = _PROMISED_SECONDS) -> Iterator[str]:
-    """The moment is restorable that much later. A slow poll is no fault: only its start counts."""
+    """Check that the moment is restorable that much later. A slow poll is no fault: only its start counts."""
     while True:
         waited = time.time() - moment
         if any(span.stop > moment for span in offered(site)):

@@ -70,7 +70,7 @@ class Clients:
 
     @contextmanager
     def dumping(self, endpoint: Endpoint, seconds: int = TIMEOUT_SECONDS) -> Iterator[None]:
-        """Like `mariadb-dump --lock-all-tables`: the member applies nothing during the block."""
+        """Lock a member like `mariadb-dump --lock-all-tables`, so that it applies nothing in the block."""
         with self._session(endpoint, seconds) as cursor:
             cursor.execute("FLUSH TABLES WITH READ LOCK")
             cursor.execute("SELECT * FROM soak.bulk")

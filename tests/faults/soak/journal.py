@@ -17,7 +17,10 @@ EXTENTS = {"one": 1, "two": 2, "all": None}
 
 @dataclass(frozen=True)
 class Plan:
-    """Its name, ACTIVITY:FAULT:SERVERS:SEED, replays it. The effects also depend on the machine."""
+    """The plan of one round.
+
+    Its name, ACTIVITY:FAULT:SERVERS:SEED, replays it. The effects also depend on the machine.
+    """
 
     activity: str
     fault: str
@@ -33,7 +36,7 @@ class Plan:
 
     @classmethod
     def named(cls, name: str) -> "Plan":
-        """The seed, and then the servers, may be left out. Raises ValueError."""
+        """Parse a round's name. The seed, and then the servers, may be left out. Raises ValueError."""
         activity, fault, extent, seed = name.split(":") + [""] * (3 - name.count(":"))
         number = int(seed or random.SystemRandom().randrange(10**6))
         if (activity, fault) not in PAIRS or extent not in ("", *EXTENTS):
@@ -43,7 +46,10 @@ class Plan:
 
 @dataclass
 class Result:
-    """hit: the fault struck while the activity ran. findings: by area, as `Journal.report` lists them."""
+    """The result of one round.
+
+    hit: the fault struck while the activity ran. findings: by area, as `Journal.report` lists them.
+    """
 
     name: str
     program: str
@@ -75,7 +81,7 @@ class Journal:
         return [pair for pair in PAIRS if not any(result.hit for result in self.of(pair))]
 
     def next_plan(self) -> Plan:
-        """Of the pairs that have not run, or else of all, one that was tried least often."""
+        """Return a plan for a least-tried pair, preferably one that has not run."""
         pairs = self.open_pairs() or list(PAIRS)
         random.SystemRandom().shuffle(pairs)
         return Plan.named(":".join(min(pairs, key=lambda pair: len(self.of(pair)))))

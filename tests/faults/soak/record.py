@@ -80,7 +80,7 @@ class Record:
         return list(self._faults(held, required, forbidden))
 
     def faults_of_restore(self, held: Contents, second: int) -> list[str]:
-        """For a restore to the end of that second, which does not include the tables of long DDL.
+        """Check a restore to the end of that second, which does not include the tables of long DDL.
 
         The binary log has the time at which a statement began, so one that was running then may be restored,
         with all that overtook it.

@@ -163,7 +163,7 @@ class Round:
         return bool(set(busy) & set(victims))
 
     def _green_status(self) -> tuple[float, float] | None:
-        """From when to when `status` ran, if it found the database in order."""
+        """Return when `status` started and ended, if it found the database healthy."""
         begun = time.time()
         problems = checks.database_problems(checks.status_of(self.site))
         if "no answer" in problems:
@@ -208,7 +208,9 @@ class Round:
             return None
 
     def _check_without(self, absent: Member) -> None:
-        """The other members recover, keep archiving, and their archive has every write of the round."""
+        """Check that the other members recover and keep archiving, and that the archive has every write of
+        the round.
+        """
         site, cluster = self.site, self.site.cluster
         others = replace(cluster, members=[member for member in cluster.members if member != absent])
         await_condition("the other members Synced", others.synced, PATIENCE_SECONDS, every=2)

@@ -62,7 +62,7 @@ def processes(servers: list[Server], pattern: str) -> dict[int, Server]:
 
 
 class Site:
-    """commit: deploy that commit's program. All other commands are the checkout's."""
+    """The soak's stack. commit: deploy that commit's program. All other commands are the checkout's."""
 
     def __init__(self, name: str, commit: str | None = None) -> None:
         self.directory = ROOT / ".test-results" / name
@@ -98,7 +98,10 @@ class Site:
             self.repeat_up()
 
     def has_stopped_manager(self) -> bool:
-        """After a full disk, a swarm may need `up` to get a leader. Docker reports that 40 s late."""
+        """Return whether a swarm manager has stopped.
+
+        After a full disk, a swarm may need `up` to get a leader. Docker reports that 40 s late.
+        """
         ask = "timeout 5 docker info -f '{{.Swarm.Error}}'; timeout 5 docker node ls || true"
         shown = ""
 
@@ -111,12 +114,18 @@ class Site:
         return "manager stopped" in shown
 
     def has_refused_port(self) -> bool:
-        """After a power cut, Docker may need `up` to release a port."""
+        """Return whether Docker has refused a port.
+
+        After a power cut, Docker may need `up` to release a port.
+        """
         ask = "docker ps -aqn 3 | xargs -r docker inspect -f '{{.State.Error}}' || true"
         return any("port is already allocated" in server.run(ask) for server in self.servers())
 
     def has_lost_task(self) -> bool:
-        """After a full disk, a task may stay Accepted until `up`. It can take a minute to tell."""
+        """Return whether Docker has lost a task.
+
+        After a full disk, a task may stay Accepted until `up`. It can take a minute to tell.
+        """
         ask = "timeout 10 sh -c 'docker node ps -f desired-state=running $(docker node ls -q)' || true"
         manager = self.servers()[0]
         await_condition(
@@ -134,7 +143,10 @@ class Site:
         return hashlib.sha256(program + self.stack.config_file.read_bytes()).hexdigest()
 
     def repeat_up(self, times: int = 3, *, may_postpone: bool = False) -> None:
-        """may_postpone: `up` may end as partly done, because the caller goes on to check and repair."""
+        """Repeat `up`.
+
+        With `may_postpone` it may end as partly done, because the caller goes on to check and repair.
+        """
         accepted = (0, PARTLY_DONE) if may_postpone else (0,)
         is_up = any(self.up().returncode in accepted for _ in range(times))
         assert is_up, f"`up` failed {times} times:\n{(self.directory / 'commands.log').read_text()[-3000:]}"
@@ -157,7 +169,7 @@ class Site:
     def command(
         self, verb: str, *words: str, seconds: int = _COMMAND_SECONDS
     ) -> subprocess.CompletedProcess[str]:
-        """`galera-swarm VERB`, interrupted if it takes too long."""
+        """Run `galera-swarm VERB`, and interrupt it if it takes too long."""
         line = [sys.executable, "-m", "galera_swarm", verb, "--stack", self.stack.name, *words]
         return self._logged(" ".join([verb, *words]), line, seconds)
 

@@ -149,7 +149,7 @@ class Accidents:
                 self._in_network(n, "iptables -w -F")
 
     def _link(self, accident: Accident) -> None:
-        """Two members do not reach each other; both reach the third."""
+        """Cut the link between two members. Both still reach the third."""
         first, other = accident.targets
         try:
             address = self.supervised.members.address(other)

@@ -1,4 +1,4 @@
-"""Whether a majority of the members is up, and a clock that stops while it is not."""
+"""Tracks whether a majority of the members is up, with a clock that stops while it is not."""
 
 import contextlib
 import threading
@@ -14,7 +14,10 @@ class Attendance:
     """
 
     def __init__(self, numbers: tuple[int, ...], processes: Mapping[int, int]) -> None:
-        """processes: the first process of each member's container, by number; read again and again."""
+        """Start watching.
+
+        `processes` has the first process of each member's container, by number, and is read repeatedly.
+        """
         self._numbers, self._processes = numbers, processes
         self._apart: list[int] = []
         self._seconds = 0.0

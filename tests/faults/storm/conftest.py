@@ -15,7 +15,7 @@ from tests.faults.storm.supervised import MemberLogs, Supervised
 
 @pytest.fixture(autouse=True)
 def whole() -> None:
-    """Nothing to repair before a test: no stack."""
+    """Replace the fixture that repairs the stack, since these tests have none."""
 
 
 @pytest.fixture
@@ -26,7 +26,7 @@ def measured(request: pytest.FixtureRequest) -> list[Figure]:
 
 @pytest.fixture(scope="session")
 def image() -> None:
-    """The sandbox provides the members' image; its servers are not needed."""
+    """Provide the members' image, without the sandbox's servers."""
     build_image(IMAGE)
 
 
@@ -41,7 +41,10 @@ def members(image: None, tmp_path: Path) -> Iterator[Members]:
 
 @pytest.fixture
 def supervised(members: Members, tmp_path: Path) -> Iterator[Supervised]:
-    """No member runs yet. A released member is started, and restarted whenever it exits."""
+    """Provide the supervisor.
+
+    No member runs yet. A released member is started, and restarted whenever it exits.
+    """
     logs = MemberLogs(tmp_path)
     chance = random.Random(0)  # noqa: S311 - how long the pauses before a start are
     try:

@@ -46,7 +46,7 @@ class MemberLogs:
                     self._changed.notify_all()
 
     def note(self, text: str) -> None:
-        """A line of the test's own, with the time in the form of the containers' lines, in every file."""
+        """Add a line of the test's own to every log file, with the time in the containers' format."""
         now = time.time()
         stamp = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(now)) + f".{int(now % 1 * 1e6):06d}Z"
         for member in NUMBERS:
@@ -80,7 +80,7 @@ class MemberLogs:
 
 
 class Supervised:
-    """Each member in a new container soon after its last one ended, unless it is held down."""
+    """Restarts each member in a new container soon after its last one ended, unless it is held down."""
 
     def __init__(self, members: Members, logs: MemberLogs, chance: random.Random, permit: str = "") -> None:
         self.members, self.logs = members, logs
@@ -124,7 +124,7 @@ class Supervised:
 
     @contextlib.contextmanager
     def held_down(self, *numbers: int) -> Iterator[None]:
-        """Members that exit during the block are not restarted until it ends."""
+        """Delay the restart of members that exit until the block ends."""
         self._down |= set(numbers)
         try:
             yield

@@ -34,7 +34,7 @@ def balancers(members: Members, tmp_path: Path) -> Iterator[Balancers]:
 
 
 def stale_seconds(balancers: Balancers, n: int) -> float:
-    """From the member's last commit to the last time that the reader port led to it."""
+    """Return the seconds from the member's last commit to the last time that the reader port led to it."""
     members, readers = balancers.members, dataclasses.replace(balancers.endpoints[0], port=READER_PORT)
     position, moved, reached = "", time.monotonic(), 0.0
     while time.monotonic() - moved < FULL_SECONDS:

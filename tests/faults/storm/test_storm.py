@@ -58,7 +58,7 @@ class Storm:
         return "\n".join([f"seed {SEED}, log files in {self.logs.directory}", *output])
 
     def bootstrap(self) -> None:
-        """The initial bootstrap under faults: all members start at once, the first with the permit."""
+        """Bootstrap under faults: all members start at once, the first with the permit."""
         self.supervised.release(*NUMBERS)
         for _ in range(self.chance.randint(0, 3)):
             self.accidents.happen(drawn(self.chance))
@@ -67,7 +67,7 @@ class Storm:
         self.ledger.prepare()
 
     def round(self, number: int, most: int = 7) -> None:
-        """Two faults or more, after which the cluster has to recover by itself."""
+        """Inject two or more faults, after which the cluster has to recover by itself."""
         self.ledger.pauses.clear()
         with self.ledger:
             self.ledger.await_rows(20, seconds=120)

@@ -25,7 +25,7 @@ def small(members: Members) -> Iterator[Members]:
 
 @pytest.fixture
 def whole_cluster(small: Members, supervised: Supervised) -> StormLedger:
-    """Three Synced members on small volumes, started again whenever they end, and a ledger."""
+    """Return three Synced members on small volumes, started again whenever they end, and a ledger."""
     supervised.bootstrap(seconds=HEALING_SECONDS)
     ledger = StormLedger(small, NUMBERS)
     ledger.prepare()

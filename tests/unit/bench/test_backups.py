@@ -1,4 +1,4 @@
-"""How the benchmark measures a container's memory."""
+"""Tests how the benchmark measures a container's memory."""
 
 import subprocess
 from pathlib import Path

@@ -34,7 +34,9 @@ def program(file: Path, text: str) -> None:
 
 @pytest.fixture
 def checkout(tmp_path: Path) -> Path:
-    """Its one commit changes a script of the members. The machine lacks make, which apt-get brings."""
+    """Provide a checkout whose only commit changes a member's script, on a machine where apt-get must install
+    make.
+    """
     for directory in (".ci", "tests/ci"):
         shutil.copytree(ROOT / directory, tmp_path / directory)
     shutil.copy(ROOT / ".gitignore", tmp_path)

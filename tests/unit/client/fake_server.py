@@ -61,7 +61,10 @@ class Damage:
 
 
 class FakeServer(Session):
-    """Its member is Synced whatever the damage, so that only the checks of servers can find it."""
+    """A server with some damage.
+
+    Its member is Synced whatever the damage, so that only the checks of servers can find it.
+    """
 
     def __init__(self, name: str, damages: Mapping[str, Damage]) -> None:
         self.name, self.commands = name, list[str]()

@@ -1,4 +1,4 @@
-"""How the failure of a script in a member is reported."""
+"""Tests how the failure of a script in a member is reported."""
 
 import pytest
 

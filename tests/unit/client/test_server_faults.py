@@ -1,4 +1,4 @@
-"""What is wrong with a server, and which command ends it."""
+"""Tests what is wrong with a server, and which command ends it."""
 
 from dataclasses import replace
 

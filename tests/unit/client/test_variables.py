@@ -1,4 +1,4 @@
-"""Which variables count as changed, and what the warning advises."""
+"""Tests which variables count as changed, and what the warning advises."""
 
 import pytest
 

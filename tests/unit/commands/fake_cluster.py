@@ -29,7 +29,10 @@ _PER_SERVER = ("galera", "load-balancer", "etcd", "aerospike", "consul", "backup
 
 @dataclass(frozen=True, kw_only=True)
 class FakeCluster:
-    """dead: the numbers of the servers without power. parked: of the members that wait on a working server.
+    """A fake stack.
+
+    dead: the numbers of the servers without power. parked: those of the members that wait on a working
+    server.
 
     stopped: the services without a container. member, checked: further fields of those reports.
     backups: the state of the last backup. prefix: of the host names, which have 40 characters by default.

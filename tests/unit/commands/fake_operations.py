@@ -1,4 +1,4 @@
-"""What Pulumi, the agents and the members of a `FakeCluster` answer to commands other than `status`."""
+"""Fakes the answers of Pulumi, the agents and the members of a `FakeCluster`, except for `status`."""
 
 import json
 from collections.abc import Callable
@@ -28,7 +28,7 @@ _SECONDS = int(AT.timestamp())
 
 
 def install(cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, *, failing: str = "") -> None:
-    """failing: the Pulumi command that fails."""
+    """Install the fakes. `failing` is the Pulumi command that fails."""
     cluster.install(monkeypatch)
     monkeypatch.setattr("commands.main._lock", lambda *_: nullcontext())
     _pulumi(cluster, monkeypatch, failing)

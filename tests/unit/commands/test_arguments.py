@@ -35,7 +35,7 @@ def flags_of(name):
 
 
 def refusal(name, *words):
-    """The error for the command with these words and its required arguments."""
+    """Return the error for the command with these words and its required arguments."""
     required = [option for option in COMMANDS[name].options if option not in flags_of(name)]
     rest = [option.settings.get("choices", "x")[0] for option in required if "nargs" not in option.settings]
     with pytest.raises(ToolError, match="nothing was changed") as refused:

@@ -86,7 +86,10 @@ WARNINGS = {
 
 @pytest.fixture
 def fake_ssh(monkeypatch, tmp_path):
-    """A deployed stack whose servers all refuse SSH. Returns the fake `ssh`; its attempts leave `tried`."""
+    """Fake a deployed stack whose servers all refuse SSH.
+
+    Return the fake `ssh`; its attempts leave `tried`.
+    """
 
     def refuse(*_):
         (tmp_path / "tried").touch()

@@ -1,4 +1,4 @@
-"""What the real make passes to a command, and what it refuses before the first command runs."""
+"""Tests what the real make passes to a command, and what it refuses before the first command runs."""
 
 import os
 import subprocess

@@ -45,7 +45,7 @@ STACKS = {
 
 
 def values(key: str, *fields: str) -> Callable[[Any], list[str]]:
-    """The fields of each entry of a list in the JSON document, with times as a screen shows them."""
+    """Return the fields of each entry of a list in the JSON document, with times as a screen shows them."""
     return lambda document: [
         re.sub(r"(?<=\d)T(\d\d:\d\d:\d\d)\+00:00", r" \1", str(entry[name]))
         for entry in document[key]

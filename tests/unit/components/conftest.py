@@ -26,7 +26,7 @@ def stacks(tmp_path_factory: pytest.TempPathFactory) -> Stacks:
 
 @pytest.fixture(scope="session", autouse=True)
 def cheap_hashes() -> Iterator[None]:
-    """A hash of a password is made to take long, and each deployment with monitoring makes one."""
+    """Make bcrypt cheap. It is slow by design, and each deployment with monitoring hashes a password."""
     real_hashpw = bcrypt.hashpw
     with mock.patch.object(
         bcrypt, "hashpw", lambda word, salt: real_hashpw(word, salt.replace(b"$10$", b"$04$"))

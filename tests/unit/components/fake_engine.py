@@ -118,7 +118,7 @@ class FakeEngine(mocks.MockMonitor):
         return done
 
     def before(self, resource: Registration) -> frozenset[str]:
-        """URNs of everything that has to be finished before this resource is touched."""
+        """Return the URNs of everything that has to be finished before this resource is touched."""
         if resource.urn not in self._before:
             ahead = [self.registered[urn] for urn in resource.dependencies if urn in self.registered]
             self._before[resource.urn] = resource.dependencies.union(*(self.before(other) for other in ahead))
@@ -138,7 +138,7 @@ class FakeEngine(mocks.MockMonitor):
         return resource_pb2.RegisterResourceResponse(urn=urn, id=made.id, object=encoded(made.outputs))
 
     def Invoke(self, request: Any) -> Any:  # noqa: N802
-        """The program's question after its own state: what the last run left there."""
+        """Answer the program's query for its own state with what the last run left there."""
         assert request.tok == "pulumi:pulumi:readStackResourceOutputs", request.tok
         assert request.args["stackName"] == f"{ORGANIZATION}/{PROJECT}/{self.stack}"
         known = self.previous.registered if self.previous else {}
@@ -226,7 +226,10 @@ class FakeEngine(mocks.MockMonitor):
     def _outcome(
         self, request: Any, checked: Mapping[str, Any], prior: Registration | None, operation: Operation
     ) -> tuple[dict[str, Any], str]:
-        """Outputs and id. In a preview nobody can know what an act that has not happened gives."""
+        """Return a resource's outputs and ID.
+
+        In a preview, the results of a pending operation are unknown.
+        """
         if not request.custom:
             return {}, ""
         if operation == "same" and prior is not None:

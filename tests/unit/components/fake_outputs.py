@@ -1,4 +1,4 @@
-"""What the SDK makes of values, with fewer tasks: a deployment has thousands of them.
+"""Faster replacements for the SDK's handling of values, since a deployment has thousands of them.
 
 One output for plain data in place of one for each of its parts, one future for each property of a resource in
 place of four, and no URN that only a program without an engine needs.
@@ -22,7 +22,7 @@ _PLAIN = frozenset((str, int, float, bool, type(None)))
 
 @contextmanager
 def in_place() -> Iterator[None]:
-    """While this lasts, the SDK does so."""
+    """Make the SDK use the faster functions during the block."""
     with (
         mock.patch.object(pulumi.Output, "from_input", _output_of),
         mock.patch.object(rpc, "serialize_property", _serialized),
@@ -33,7 +33,10 @@ def in_place() -> Iterator[None]:
 
 
 def _output_of(value: Any) -> pulumi.Output[Any]:
-    """Data without an output, a future or an unknown value in it is known, no secret, and of no resource."""
+    """Wrap a value in an output.
+
+    Data without an output, a future or an unknown value in it is known, no secret, and of no resource.
+    """
     if type(value) not in (dict, list):
         return _from_input(value)
     try:
@@ -92,7 +95,10 @@ def _resolve(
 
 
 class _Unused:
-    """In the place of a URN for a program without an engine, or for an alias: an engine makes its own."""
+    """Replaces the URN that the SDK builds for aliases and for programs without an engine.
+
+    An engine builds its own.
+    """
 
     def __init__(self, *_of: Any) -> None:
         pass

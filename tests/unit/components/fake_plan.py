@@ -1,4 +1,4 @@
-"""What the fake engine plans: dynamic resources by their own providers, everything else by its inputs."""
+"""Plans for the fake engine: dynamic resources by their own providers, everything else by its inputs."""
 
 import base64
 from collections.abc import Mapping

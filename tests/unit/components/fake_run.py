@@ -33,7 +33,7 @@ PROJECT, ORGANIZATION = "galera-swarm", "organization"
 
 
 class Monitor(Protocol):
-    """What the program talks to. hooks: what it wants to be called for, by name."""
+    """The resource monitor that the program calls. hooks: the program's resource hooks, by name."""
 
     hooks: dict[str, pulumi.ResourceHook]
 
@@ -130,7 +130,7 @@ def _shortened(outstanding: "set[asyncio.Future[Any]]", *, preview: bool) -> Ite
 
 @contextmanager
 def _all_is_known() -> Iterator[None]:
-    """Only a preview has unknown values: where there is none, every value is not searched for one."""
+    """Skip the SDK's search for unknown values outside of previews, where there are none."""
     with (
         mock.patch.object(rpc, "contains_unknowns", _contains_none),
         mock.patch.object(output, "contains_unknowns", _contains_none),
@@ -143,14 +143,14 @@ def _contains_none(_value: Any) -> bool:
 
 
 def _unheard(*_words: Any) -> None:
-    """The debug log."""
+    """Discard the debug log."""
 
 
 _types_of = cache(_types.resource_types)
 
 
 def _declared(of: pulumi.Resource, on: pulumi.Resource) -> bool:
-    """Who has nothing that depends on it is in no circle yet."""
+    """Skip the SDK's search for cycles for a resource that nothing depends on yet."""
     if of is on or hasattr(of, "_has_dependents"):
         declared = declare_dependency(of, on)
     else:
@@ -162,7 +162,7 @@ def _declared(of: pulumi.Resource, on: pulumi.Resource) -> bool:
 
 
 def _pickled(provider: ResourceProvider) -> str:
-    """Providers without anything of their own differ by their class only."""
+    """Pickle each provider class once, since providers without state differ only by their class."""
     return serialize_provider(provider) if vars(provider) else _pickled_class(type(provider))
 
 
@@ -192,7 +192,10 @@ async def _wait_for_all() -> None:
 
 @contextmanager
 def _no_collection() -> Iterator[None]:
-    """What a run leaves is kept to be looked at: to search it for garbage again and again finds none."""
+    """Suspend garbage collection.
+
+    Tests keep what a run leaves, so repeated collections would find nothing.
+    """
     gc.disable()
     try:
         yield
@@ -203,7 +206,9 @@ def _no_collection() -> Iterator[None]:
 
 @contextmanager
 def _pickler_as_it_was() -> Iterator[None]:
-    """The SDK wraps the pickler once more for each dynamic resource and leaves it so.
+    """Restore the pickler afterwards.
+
+    The SDK wraps it once more for each dynamic resource, and never unwraps it.
 
     That is no matter in one program, but many in one process would end in a RecursionError.
     """

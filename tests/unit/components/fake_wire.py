@@ -59,7 +59,7 @@ def encoded(value: Mapping[str, Any]) -> struct_pb2.Struct:
 
 
 def marked(value: Any, pattern: Any) -> Any:
-    """The engine keeps secret in the outputs what was secret in the inputs of the same name."""
+    """Mark outputs as secret if the inputs of the same name were, as the engine does."""
     if isinstance(pattern, Secret):
         return Secret(value)
     if isinstance(value, dict) and isinstance(pattern, dict):

@@ -1,4 +1,4 @@
-"""What a deployment would find out: ids, addresses, keys and tokens, the same for the same name each time."""
+"""Fakes the results of a deployment: IDs, addresses, keys and tokens, always the same for the same name."""
 
 import hashlib
 import re
@@ -30,7 +30,7 @@ class World:
     writer: str | None = None
 
     def made(self, type_: str, name: str, inputs: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
-        """Id and outputs of a resource once it is there, beside its inputs."""
+        """Return the id and outputs of a resource once it is there, beside its inputs."""
         number = int((re.findall(r"\d+", name) or ["0"])[-1])
         kind = type_.rpartition(":")[2]
         if kind == "VirtualGuest":
@@ -82,7 +82,7 @@ def _secret(name: str) -> str:
 
 
 def _answer(name: str, inputs: Mapping[str, Any]) -> str:
-    """The script that applies Docker's settings prints their restart key."""
+    """Return a command's output. The script that applies Docker's settings prints their restart key."""
     key = name.endswith("-settings") and re.search(r"restart_key='?(\w+)", inputs["stdin"])
     return f"{key[1]}\n" if key else f"{name} done\n"
 

@@ -113,12 +113,12 @@ def shown(*resources: Registration) -> set[str]:
 
 
 def touched(engine: FakeEngine) -> dict[str, str]:
-    """Everything that a deployment does not leave as it is."""
+    """Return everything that a deployment does not leave as it is."""
     return {what: how for what, how in engine.operations.items() if how != "same"}
 
 
 def text_of(engine: FakeEngine, name: str) -> str:
-    """Content of a secret file."""
+    """Return the content of a secret file."""
     return base64.b64decode(engine[SECRET, name].plain["data"]).decode()
 
 

@@ -1,4 +1,4 @@
-"""The cloud is asked along with the other rules, and only as what the settings may say to it."""
+"""Tests that the cloud is checked along with the other rules, and only with valid settings."""
 
 import runpy
 from pathlib import Path

@@ -128,7 +128,7 @@ def test_reverting_a_change_by_hand_asks_the_same_check_as_a_change(
 
 
 def refreshed(engine: FakeEngine, service: str) -> FakeEngine:
-    """The state after `docker service update --user` and a refresh."""
+    """Return the state after `docker service update --user` and a refresh."""
     found, recorded = copy(engine), engine[SERVICE, service]
     checked = deepcopy(recorded.checked)
     checked["taskSpec"]["containerSpec"]["user"] = "by-hand"

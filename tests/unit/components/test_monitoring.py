@@ -1,4 +1,4 @@
-"""Monitoring in the whole program: who is asked, with which rights, and what a running stack feels of it."""
+"""Tests monitoring in the whole program: the targets, their privileges, and the effect on a running stack."""
 
 import json
 import re
@@ -48,7 +48,7 @@ def on(stacks: Stacks) -> FakeEngine:
 
 
 def asked(engine: FakeEngine) -> dict[str, list[tuple[str, str, str]]]:
-    """For each job, whom Prometheus asks: address, instance, server."""
+    """Return each job's targets: address, instance and server."""
     jobs = json.loads(text(engine, CONFIG, "monitoring-config"))["scrape_configs"]
     return {
         job["job_name"]: [
@@ -162,7 +162,7 @@ def test_no_alert_begins_again_when_prometheus_does(on: FakeEngine) -> None:
 
 
 def minutes(duration: str) -> int:
-    """Of one in Prometheus' notation."""
+    """Return the minutes of a duration in Prometheus' notation."""
     return int(duration[:-1]) * {"m": 1, "h": 60}[duration[-1]]
 
 

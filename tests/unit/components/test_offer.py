@@ -1,4 +1,4 @@
-"""When a preview asks for prices, and what for."""
+"""Tests when a preview asks for prices, and what for."""
 
 from pathlib import Path
 from typing import Any

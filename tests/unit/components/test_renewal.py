@@ -17,7 +17,7 @@ AGENT = "pulumi-python:dynamic/consul:WorkingAgent"
 
 @pytest.fixture(scope="module")
 def renewed(stacks: Stacks) -> FakeEngine:
-    """After a deployment whose servers' certificates are in their last month."""
+    """Deploy again after a deployment whose servers' certificates are in their last month."""
     due = stacks.deployed(ON, world=World(certificates_until=SOON))
     return stacks.deployed(ON, previous=due, world=World())
 

@@ -1,4 +1,4 @@
-"""What the program gives plain Pulumi, so that it refuses what would lose data."""
+"""Tests what the program gives plain Pulumi, so that it refuses what would lose data."""
 
 import copy
 import importlib

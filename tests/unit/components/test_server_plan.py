@@ -1,4 +1,4 @@
-"""What becomes of a server, as its settings and its operating system have it."""
+"""Tests how a server's settings and operating system determine its plan."""
 
 from typing import Any
 

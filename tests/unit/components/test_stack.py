@@ -1,4 +1,4 @@
-"""The whole program: how things are named, and what it gives out."""
+"""Tests the whole program's resource names and outputs."""
 
 import pytest
 

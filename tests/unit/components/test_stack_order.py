@@ -1,4 +1,4 @@
-"""What has to be finished before what is touched."""
+"""Tests the dependencies between the program's resources."""
 
 from itertools import pairwise
 from typing import Any

@@ -71,7 +71,7 @@ def test_a_shell_that_names_another_engine_is_overruled_once_and_for_all(
 
 @pytest.fixture
 def shell(tmp_path: Path) -> Mapping[str, str]:
-    """Paths for the variables of a shell: an agent that answers, one that ended, and certificates."""
+    """Return paths for a shell's variables: an agent that answers, one that ended, and certificates."""
     for name in ("cert.pem", "key.pem"):
         (tmp_path / name).touch()
     return {"agent": str(tmp_path / "agent"), "ended": str(tmp_path / "ended"), "here": str(tmp_path)}

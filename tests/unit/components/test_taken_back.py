@@ -38,7 +38,7 @@ def before(stacks: Stacks) -> FakeEngine:
 
 
 def is_check(resource: Registration) -> bool:
-    """Resources of ours that look again when a trigger changes; a check does so before the change."""
+    """Return whether it is one of our readiness checks, which run again after a trigger has changed."""
     return (
         resource.type.startswith("pulumi-python:")
         and "triggers" in resource.plain

@@ -14,7 +14,7 @@ PAGE = (Path(__file__).resolve().parents[3] / "docs/reference/outputs.md").read_
 
 
 def rows() -> dict[str, set[str]]:
-    """For each output of the table, all that stands between backticks in its line."""
+    """Return, for each output in the table, everything between backticks in its row."""
     table = PAGE.partition("| Output | Content |")[2].partition("\n\n")[0].rstrip()
     found: dict[str, set[str]] = {}
     for line in table.splitlines()[2:]:

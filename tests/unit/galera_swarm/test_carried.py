@@ -1,4 +1,4 @@
-"""What gets into a wheel and into a project: what the repository holds, and no more."""
+"""Tests what gets into a wheel and into a project: what the repository holds, and no more."""
 
 import ast
 import shutil

@@ -19,7 +19,7 @@ PROJECT = "name: shop\nruntime:\n  name: python\n  options:\n    virtualenv: {} 
 
 @pytest.fixture
 def program(tmp_path: Path) -> Path:
-    """It passes its server to `load`, and has its own package `tools`."""
+    """Provide a program that passes its server to `load`, and has its own package `tools`."""
     jump = {"address": "2001:db8::1", "port": 22, "user": "me"}
     login = {"address": "192.0.2.1", "port": 22, "user": "root", "jumpHost": jump}
     outputs = {"name": "db-1", "record": {"login": login, "privateIp": "10.1.0.1", "order": ["db-1"]}}

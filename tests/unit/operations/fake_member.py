@@ -64,7 +64,7 @@ class FakeMember(Session):
         return Completed(exit_status=done.returncode, stdout=done.stdout, stderr=done.stderr)
 
     def _health(self) -> Completed:
-        """Like etcdctl 3.6.6: every member is unhealthy, with status 1, while any alarm is active."""
+        """Answer like etcdctl 3.6.6: every member is unhealthy, with status 1, while any alarm is active."""
         health = {"endpoint": "https://127.0.0.1:2379", "health": not self.alarms, "took": "1ms"}
         if self.alarms:
             health["error"] = f"Active Alarm(s): {' '.join(sorted(self.alarms))} "
@@ -85,7 +85,7 @@ class FakeMember(Session):
 
 
 def where(commands: list[tuple[str, str]], words: str) -> list[int]:
-    """Positions of the commands with these words."""
+    """Return the positions of the commands with these words."""
     return [position for position, (_, text) in enumerate(commands) if words in text]
 
 

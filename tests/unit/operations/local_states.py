@@ -6,7 +6,7 @@ from providers.lock.servers import EXISTING
 
 
 def state(backend: str, day: int, *, created: int = 1, written: int = 0, servers: bool = True) -> LocalState:
-    """Of a stack that was last changed on that day."""
+    """Return the state of a stack that was last changed on that day."""
     outputs = {"name": "db-1", "record": {"login": {"address": "db-1"}}}
     root = {"urn": "stack", "type": "pulumi:pulumi:Stack", "created": f"2026-01-{created:02}T00:00:00Z"}
     server = {"urn": "db-1", "type": EXISTING, "modified": f"2026-02-{day:02}T00:00:00Z", "outputs": outputs}

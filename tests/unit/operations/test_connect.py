@@ -1,4 +1,4 @@
-"""What `connect` prints for stacks other than the one that the real drivers are tested with."""
+"""Tests what `connect` prints for stacks other than the one that the real drivers are tested with."""
 
 import ast
 from typing import Any, cast

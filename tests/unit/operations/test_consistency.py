@@ -1,4 +1,4 @@
-"""What `check-consistency` concludes from its readings, what it reports, and what it refuses."""
+"""Tests what `check-consistency` concludes from its readings, what it reports, and what it refuses."""
 
 import pytest
 from hypothesis import given

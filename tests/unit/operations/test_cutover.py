@@ -1,4 +1,4 @@
-"""What the replication commands find out before they act or report, with fake agents and members."""
+"""Tests what the replication commands find out before they act or report, with fake agents and members."""
 
 from unittest.mock import MagicMock
 

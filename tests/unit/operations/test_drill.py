@@ -1,4 +1,4 @@
-"""Which steps a drill runs, and that it reports no success that it has not seen."""
+"""Tests which steps a drill runs, and that it reports no success that it has not seen."""
 
 import os
 import signal
@@ -81,7 +81,7 @@ def test_a_kill_is_read_back(answers: list[str], problem: str) -> None:
 
 @dataclass
 class FakeCluster:
-    """Access, client and connection in one. The client writes to the member b."""
+    """Fakes the drill's access, client and connection in one object. The client writes to the member b."""
 
     members: dict[str, set[int]] = field(default_factory=lambda: {name: set() for name in "abc"})
     databases: set[str] = field(default_factory=lambda: {f"{run.PREFIX}mine"})
@@ -147,7 +147,7 @@ class FakeConnection:
 
 @pytest.fixture
 def cluster(monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeCluster]:
-    """After every test, only the user's database is left."""
+    """Provide a cluster, and check after every test that only the user's database is left."""
     made, wait = FakeCluster(), steps.Ledger.await_writes
     monkeypatch.setattr(steps, "Client", lambda *_: nullcontext(made))
     monkeypatch.setattr(steps, "DATA_SECONDS", 0.0)

@@ -1,4 +1,4 @@
-"""Which servers `up` restarts Docker on."""
+"""Tests which servers `up` restarts Docker on."""
 
 from contextlib import nullcontext
 from dataclasses import dataclass, field
@@ -130,7 +130,10 @@ def test_a_restart_spares_a_member_that_is_needed(monkeypatch, serving, leaking,
 
 
 def planned(monkeypatch, servers, storage, *, has_leader, memory="") -> Plan:
-    """With a leader each server has lost a port, and without a leader each manager has stopped."""
+    """Return the planned repairs.
+
+    With a leader each server has lost a port, and without a leader each manager has stopped.
+    """
     found = Mock(
         manager=has_leader, faults=list, findings=list, surveys=dict.fromkeys(servers, Mock()), outputs={}
     )

@@ -51,7 +51,7 @@ def body(public: str) -> str:
 
 @pytest.fixture
 def halves(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A key's file is its own public half: hundreds of real keys would take a minute."""
+    """Treat a key's file as its own public half, since hundreds of real keys would take a minute."""
     made = iter(range(1000))
 
     def make(path: Path) -> None:
@@ -65,7 +65,7 @@ def halves(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def exchanged(files: KeyFiles, servers: FakeServers) -> None:
     def settle() -> None:
-        """Like Pulumi, reach every server with the project's key."""
+        """Reach every server with the project's key, as Pulumi would."""
         for host in HOSTS:
             servers(host, files.current, "exit 0", "")
 

@@ -1,4 +1,4 @@
-"""Which data a reboot would delete, according to a fake state."""
+"""Tests which data a reboot would delete, according to a fake state."""
 
 import base64
 import json
@@ -18,7 +18,7 @@ from tests.unit.operations.drill_outputs import MEMBER, outputs
 
 
 def is_reverted(service: str, fake_stack: Mock, shown: dict) -> bool:
-    """Whether `up` repairs a service whose image was changed by hand; otherwise it has to say why not."""
+    """Return whether `up` repairs a service whose image was changed by hand; if not, it must report why."""
     recorded = {"taskSpec": {"containerSpec": {"image": "declared"}}}
     declared = Declared(services={service: 1}, definitions={service: recorded}, urns={service: ["urn"]})
     spec = {"Mode": {}, "TaskTemplate": {"ContainerSpec": {"Image": "by hand"}}}

@@ -23,7 +23,7 @@ class KilledError(BaseException):
 
 @dataclass
 class FakeStack:
-    """Also the swarm. A run is killed just after its step number `steps_left`."""
+    """Fakes a stack and its swarm. A run is killed just after its step number `steps_left`."""
 
     pending: set[str] = field(default_factory=lambda: {*NAMES})
     kernel: set[str] = field(default_factory=set)

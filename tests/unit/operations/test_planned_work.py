@@ -1,4 +1,4 @@
-"""What planned work silences, and for how long, against a fake Alertmanager."""
+"""Tests what planned work silences, and for how long, against a fake Alertmanager."""
 
 import io
 import re

@@ -22,7 +22,7 @@ SERVING = {"wsrep_cluster_status": "Primary", "wsrep_local_state_comment": "Sync
 
 
 def released_shell(purpose: str) -> str:
-    """The command line that releases up to 0.6.0 have recorded."""
+    """Return the command line that releases up to 0.6.0 have recorded."""
     return f': galera-swarm {purpose}; [ "$(id -u)" -eq 0 ] || exec sudo -n bash -s --; exec bash -s --'
 
 

@@ -278,7 +278,7 @@ def test_the_confirmation_names_tables_that_are_in_no_backup(monkeypatch: pytest
 
 
 def behind(monkeypatch: pytest.MonkeyPatch, *, serves: str, began: int) -> World:
-    """The archive ends ten minutes ago. began: when this cluster's backups began."""
+    """Let the archive end ten minutes ago. `began` is when this cluster's backups began."""
     world = World(monkeypatch)
     world.now += 600
     world.states["galera-2"] += f"serves={serves}\n"

@@ -21,7 +21,9 @@ SYNCED = "wsrep_local_state_comment=Synced\nwsrep_cluster_status=Primary\n"
 
 @pytest.fixture
 def fake_ssh(tmp_path, monkeypatch):
-    """An `ssh` that records its arguments and its stdin, and answers the query of a member from a file."""
+    """Return an `ssh` that records its arguments and its stdin, and answers the query of a member from a
+    file.
+    """
     program = tmp_path / "ssh"
     program.write_text(
         f"""#!/bin/bash

@@ -1,4 +1,4 @@
-"""What `galera-swarm sql` finds in a script, and that it changes nothing else."""
+"""Tests what `galera-swarm sql` finds in a script, and that it changes nothing else."""
 
 import io
 from pathlib import Path

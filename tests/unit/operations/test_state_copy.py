@@ -1,4 +1,4 @@
-"""Which state counts as outdated, what `recover-state` may overwrite, and the copy on a server."""
+"""Tests which state counts as outdated, what `recover-state` may overwrite, and the copy on a server."""
 
 import json
 import subprocess

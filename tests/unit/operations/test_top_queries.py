@@ -1,4 +1,4 @@
-"""How the members' statement counts are summed."""
+"""Tests how the members' statement counts are summed."""
 
 from operations.monitoring.top_queries import ranked, table
 from tests.printed import piped

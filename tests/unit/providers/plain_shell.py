@@ -8,7 +8,7 @@ from providers.ssh import Completed
 
 
 def run_here(programs: Path, command: str, *, stdin: str | None, timeout_seconds: float) -> Completed:
-    """As a session's `run` would; the fakes in `programs` come before the real ones."""
+    """Run a command as a session's `run` would. The fakes in `programs` come before the real ones."""
     done = subprocess.run(
         ["/bin/sh", "-c", command],
         input=stdin or "",

@@ -1,4 +1,4 @@
-"""What Docker 20.10 was seen to report after its disk had been full."""
+"""Tests what Docker 20.10 was seen to report after its disk had been full."""
 
 import json
 import subprocess

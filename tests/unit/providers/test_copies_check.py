@@ -1,4 +1,4 @@
-"""When an Aerospike node or an ephemeral member may restart."""
+"""Tests when an Aerospike node or an ephemeral member may restart."""
 
 from contextlib import nullcontext
 from dataclasses import replace

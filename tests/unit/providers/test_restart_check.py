@@ -1,4 +1,4 @@
-"""When a voter may restart: the decision for every quorum."""
+"""Tests when a voter may restart: the decision for every quorum."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Which packages the uninstall script removes, with fake programs on its path."""
+"""Tests which packages the uninstall script removes, with fake programs on its path."""
 
 import subprocess
 from pathlib import Path

@@ -33,7 +33,7 @@ def backdate(cloud: Cloud, moments: list[datetime]) -> None:
 
 
 def amounts(cloud: Cloud) -> list[tuple[str, str, Decimal]]:
-    """Type, status and amount of each invoice."""
+    """Return the type, status and amount of each invoice."""
     return [
         (each["typeCode"], each["statusCode"], Decimal(each["invoiceTotalAmount"]))
         for each in invoices(cloud)

@@ -103,7 +103,7 @@ def test_a_search_result_shows_only_the_type_that_was_asked_for() -> None:
 
 
 def selections(kind: str, depth: int) -> st.SearchStrategy[dict[str, Any]]:
-    """Nested names that the type has."""
+    """Return the nested names that the type has."""
     known = SCHEMA[kind]
     parts = {name: st.just({}) for name in known.local}
     for name, relation in known.relations.items():

@@ -10,7 +10,9 @@ from sandbox.nodes.errors import HostError
 
 @pytest.fixture
 def disks(tmp_path: Path) -> Disks:
-    """Disks whose losetup answers with what `losetup.out` holds, and notes its arguments in `losetup.log`."""
+    """Return disks whose losetup answers with what `losetup.out` holds, and notes its arguments in
+    `losetup.log`.
+    """
     program = tmp_path / "losetup"
     program.write_text(
         f'#!/bin/sh\necho "$@" >>{tmp_path}/losetup.log\ncat {tmp_path}/losetup.out 2>/dev/null || true\n'

@@ -1,4 +1,4 @@
-"""What a server is made with."""
+"""Tests what a server is made with."""
 
 import io
 import tarfile

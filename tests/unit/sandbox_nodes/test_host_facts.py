@@ -1,4 +1,4 @@
-"""What follows from a machine's facts."""
+"""Tests what follows from a machine's facts."""
 
 from dataclasses import replace
 from typing import Any

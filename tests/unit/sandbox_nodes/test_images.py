@@ -1,4 +1,4 @@
-"""Which images are built, and when."""
+"""Tests which images are built, and when."""
 
 import io
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""What the local registry is given."""
+"""Tests what the local registry is given."""
 
 import gzip
 import hashlib

@@ -12,7 +12,7 @@ _OF_DATABASES = re.compile(r"maria|my|mbstream$|gal|garb|wsrep|xtra|xbstream$|px
 
 
 def system_programs() -> str:
-    """The directory for PATH: the scripts take the first name that they find."""
+    """Return the directory for PATH: the scripts take the first name that they find."""
     return _links(os.environ["PATH"])
 
 

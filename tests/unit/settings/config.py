@@ -43,7 +43,7 @@ WAN_ENVIRONMENT = galera_environment(Database(), wan=True)
 
 
 def spoil(changes: Mapping[str, Any], base: Mapping[str, Any] = SOUND) -> dict[str, Any]:
-    """A copy of a configuration with other values at some paths (`database.users[0].host`)."""
+    """Return a copy of a configuration with other values at some paths (`database.users[0].host`)."""
     raw: dict[str, Any] = copy.deepcopy(dict(base))
     for path, value in changes.items():
         steps = [int(step) if step.isdigit() else step for step in re.split(r"[.\[\]]+", path) if step]
@@ -63,13 +63,13 @@ def spoil(changes: Mapping[str, Any], base: Mapping[str, Any] = SOUND) -> dict[s
 
 
 def problems_of(raw: Mapping[str, Any], root: Path = Path("/nowhere"), **options: Any) -> list[Problem]:
-    """All problems of a configuration, including warnings."""
+    """Return all problems of a configuration, including warnings."""
     outcome = parse(raw, "dev", root, **{"today": TODAY, **options})
     return list(outcome.warnings) if isinstance(outcome, Settings) else outcome
 
 
 def sound(raw: Mapping[str, Any] = SOUND, root: Path = Path("/nowhere"), **options: Any) -> Settings:
-    """The settings of a configuration that must be valid."""
+    """Return the settings of a configuration that must be valid."""
     outcome = parse(raw, "dev", root, **{"today": TODAY, **options})
     assert isinstance(outcome, Settings), "\n".join(str(problem) for problem in outcome)
     return outcome

@@ -19,7 +19,7 @@ FULL = Path(__file__).resolve().parents[3] / "Pulumi.dev-full.yaml"
 
 @pytest.fixture(scope="module")
 def root(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A project with one init script."""
+    """Return a project with one init script."""
     made = tmp_path_factory.mktemp("project")
     (made / "init").mkdir()
     (made / "init" / "one.sql").write_text("SELECT 1;\n")
@@ -27,7 +27,7 @@ def root(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def deployed(config: Mapping[str, Any], root: Path) -> FakeEngine:
-    """The whole stack of `Pulumi.dev-full.yaml` with other keys; None takes one out."""
+    """Return the whole stack of `Pulumi.dev-full.yaml` with other keys; None takes one out."""
     whole = merged(merged(read(FULL), REACHING), config)
     sections = {
         name: {key: value for key, value in keys.items() if value is not None} for name, keys in whole.items()
@@ -38,7 +38,7 @@ def deployed(config: Mapping[str, Any], root: Path) -> FakeEngine:
 
 
 def objects(engine: FakeEngine) -> dict[str, dict[str, Any]]:
-    """What Docker is given, by resource."""
+    """Return what Docker is given, by resource."""
     return {
         urn: resource.plain
         for urn, resource in engine.registered.items()
@@ -47,7 +47,7 @@ def objects(engine: FakeEngine) -> dict[str, dict[str, Any]]:
 
 
 def keys_in(config: Any, above: str = "") -> Iterator[str]:
-    """The keys of a configuration as the model names them; a list stands for what its items have."""
+    """Yield the keys of a configuration as the model names them; a list stands for what its items have."""
     if isinstance(config, list | tuple) and config and isinstance(config[0], Mapping):
         for item in config:
             yield from keys_in(item, f"{above}[]")
@@ -62,7 +62,7 @@ def keys_in(config: Any, above: str = "") -> Iterator[str]:
 
 
 def optional_keys() -> set[str]:
-    """Every key of the model that holds a value, and may be left out."""
+    """Return every key of the model that holds a value, and may be left out."""
     return {key.name for key in schema.all_keys() if not key.has_keys and not key.required}
 
 

@@ -1,4 +1,4 @@
-"""What follows from the configuration: servers, managers, members, sizes, paths."""
+"""Tests what follows from the configuration: servers, managers, members, sizes, paths."""
 
 from pathlib import Path
 from typing import Any

@@ -166,7 +166,7 @@ _BLANKS = st.text(alphabet=" \t", max_size=3)
 
 @st.composite
 def spellings(draw: st.DrawFn) -> str:
-    """A line that sets an owned option: with a prefix, dashes, capitals, blanks, the name cut short."""
+    """Draw a line that sets an owned option, with a prefix, dashes, capitals, blanks or a short name."""
     name = draw(st.sampled_from(_MUST_NOT_PASS))
     if draw(st.booleans()):
         shortest = len("wsrep") if name.startswith("wsrep") else 1

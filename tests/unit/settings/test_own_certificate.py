@@ -1,4 +1,4 @@
-"""Whether a certificate of the user's own is for this stack's database."""
+"""Tests whether a certificate of the user's own is for this stack's database."""
 
 from datetime import UTC, datetime, timedelta
 

@@ -225,7 +225,7 @@ def test_no_configuration_breaks_the_parser(raw: dict[str, Any]) -> None:
 
 @st.composite
 def sound_configurations(draw: st.DrawFn) -> dict[str, Any]:
-    """Configurations that are right by construction."""
+    """Return the configurations that are right by construction."""
     count = draw(st.integers(min_value=1, max_value=12))
     memory = draw(st.sampled_from([size for size in catalogue.MEMORY_MB if size >= 2048]))
     raw = spoil(
@@ -255,7 +255,7 @@ def sound_configurations(draw: st.DrawFn) -> dict[str, Any]:
 
 
 def _written(config: StackConfig) -> dict[str, Any]:
-    """The configuration as a user would write it, with its secrets."""
+    """Return the configuration as a user would write it, with its secrets."""
     raw: dict[str, Any] = config.model_dump(mode="json", by_alias=True, exclude_none=True)
     raw["cloud"]["apiKey"] = config.cloud.api_key.get_secret_value()
     if config.database.root_password:

@@ -63,7 +63,7 @@ FILES: list[tuple[str, str, bytes, str]] = [
 
 
 def reported(root: Path, name: str, text: bytes, **changes: object) -> list[str]:
-    """The severity and text of each problem of one script."""
+    """Return the severity and text of each problem of one script."""
     (root / "init").mkdir(exist_ok=True)
     (root / "init" / name).write_bytes(text)
     found = problems_of(

@@ -1,4 +1,4 @@
-"""How servers get their images: accounts at registries, and servers without internet access."""
+"""Tests how servers get their images: accounts at registries, and servers without internet access."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""What follows from the hardware, and which provider options a user may set."""
+"""Tests what follows from the hardware, and which provider options a user may set."""
 
 import re
 from pathlib import Path

@@ -12,7 +12,7 @@ from tests.unit.status.fake_stack import FakeServer
 
 @pytest.fixture
 def servers(monkeypatch: pytest.MonkeyPatch) -> dict[str, Completed | Exception]:
-    """Each server's answer for its member, by address."""
+    """Return each server's answer for its member, by address."""
     replies: dict[str, Completed | Exception] = {}
 
     @contextmanager

@@ -1,4 +1,4 @@
-"""When a stack's members are one healthy cluster, and the faults that are reported otherwise."""
+"""Tests when a stack's members are one healthy cluster, and the faults that are reported otherwise."""
 
 import pytest
 
@@ -10,13 +10,13 @@ RECORDED = {"clusterUuid": UUID}
 
 
 def member(number: int, **facts: str) -> MemberNow:
-    """One of three healthy members, apart from these facts."""
+    """Return one of three healthy members, apart from these facts."""
     well = {"state": "Synced", "status": "Primary", "size": "3", "uuid": UUID}
     return MemberNow(member=f"galera-{number}", server=f"db-{number}", **{**well, **facts})
 
 
 def three(*facts: dict[str, str]) -> list[MemberNow]:
-    """Three members; the last ones have these facts."""
+    """Return three members; the last ones have these facts."""
     return [member(n, **overrides) for n, overrides in enumerate(({}, {}, {})[len(facts) :] + facts, 1)]
 
 

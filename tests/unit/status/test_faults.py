@@ -31,7 +31,7 @@ class FakeLocalServer:
 
 @contextmanager
 def port(packet: bytes | None) -> Iterator[str]:
-    """A loopback address that sends this to one client; None refuses the connection."""
+    """Yield a loopback address that sends this to one client; None refuses the connection."""
 
     def greet() -> None:
         with listener.accept()[0] as client:

@@ -1,4 +1,4 @@
-"""What `make status` makes of HAProxy's own statistics, and of the site's answers."""
+"""Tests what `make status` makes of HAProxy's own statistics, and of the site's answers."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""What keeps `patch` from taking a further server out of service."""
+"""Tests what keeps `patch` from taking a further server out of service."""
 
 from dataclasses import replace
 from typing import Any, cast
@@ -25,7 +25,7 @@ OUTPUTS = cast(
 
 
 def stack(**third: dict[str, Any]) -> StackNow:
-    """A healthy stack, apart from these overrides for the third server."""
+    """Return a healthy stack, apart from these overrides for the third server."""
 
     def rows(kind: str, make: Any, **healthy: Any) -> tuple[Any, ...]:
         return tuple(

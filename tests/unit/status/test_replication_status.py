@@ -1,4 +1,4 @@
-"""When replication fails `status`, by what the agents report."""
+"""Tests when replication fails `status`, by what the agents report."""
 
 import json
 from pathlib import Path

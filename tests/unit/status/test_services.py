@@ -55,7 +55,7 @@ class NothingRuns(Session):
 
 @pytest.fixture
 def lines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """The screen, where the first server answers and the second does not."""
+    """Return the screen, where the first server answers and the second does not."""
 
     @contextmanager
     def connect(target: Target, *, deadline_seconds: float) -> Iterator[Session]:

@@ -15,7 +15,7 @@ SANDBOX = {"cloud": {"endpoint": "http://127.0.0.1:18080/xmlrpc/v3.1"}}
 
 
 def called(image: str) -> str:
-    """The name of the stack's own services with such an image."""
+    """Return the name of the stack's own services with such an image."""
     names = {"haproxy": "load-balancer", "etcd": "etcd", "consul": "consul", "wordpress": "wordpress"}
     return next((name for part, name in names.items() if part in image), "galera")
 

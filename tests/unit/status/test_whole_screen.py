@@ -38,7 +38,7 @@ def status_of(words: list[str]) -> int:
 
 @pytest.fixture(autouse=True)
 def config(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Pulumi is not asked for the stack's config, which names no cloud."""
+    """Replace Pulumi's answer with a stack config that names no cloud."""
     monkeypatch.setattr(DeployedStack, "config", lambda *_: {})
     monkeypatch.setattr("status.report.read_declared", lambda _: Declared())
 

@@ -23,7 +23,7 @@ sys.exit(int(file.read_text() or 0))
 
 @pytest.fixture
 def end(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """The file that ends the fake build."""
+    """Return the file that ends the fake build."""
     file = tmp_path / "end"
     monkeypatch.setattr(
         background_build, "_command", lambda names: [sys.executable, "-c", COMPILER, str(file), *names]

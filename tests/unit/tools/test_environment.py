@@ -1,4 +1,4 @@
-"""Which backend and which passphrase a stack gets."""
+"""Tests which backend and which passphrase a stack gets."""
 
 import json
 import stat
@@ -13,7 +13,7 @@ from tools.checkout import ROOT
 
 @pytest.fixture(autouse=True)
 def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A checkout and a home of their own."""
+    """Return a checkout and a home of their own."""
     monkeypatch.setattr(environment, "STATE", tmp_path / ".pulumi-state")
     monkeypatch.setattr(environment, "PASSPHRASE_FILE", tmp_path / ".secrets" / "passphrase")
     monkeypatch.setattr(environment, "PULUMI_HOME", tmp_path / ".pulumi-home")

@@ -33,7 +33,7 @@ def program(directory: Path, name: str, text: str) -> None:
 
 @pytest.fixture
 def bin_only(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A directory that is the whole PATH, on a machine where nothing of ours is set or installed."""
+    """Return a directory that is the whole PATH, on a machine where nothing of ours is set or installed."""
     for name in ("GOMODCACHE", "GOCACHE", "GOFLAGS"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setattr(environment, "GO_CACHES", tmp_path / "caches")
@@ -47,7 +47,7 @@ def bin_only(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.fixture
 def module(tmp_path: Path) -> Path:
-    """A module like ours, with the files that Go needs."""
+    """Return a module like ours, with the files that Go needs."""
     directory = tmp_path / "module"
     directory.mkdir()
     (directory / "go.mod").write_text("module example.com/ours\n")
@@ -210,7 +210,7 @@ def test_the_builds_compile_what_they_share_once(other: str) -> None:
 
 
 def required(file: Path) -> dict[str, str]:
-    """Each module that a go.mod names, and its version."""
+    """Return each module that a go.mod names, and its version."""
     return dict(
         re.findall(r"^\t?(?:require )?(\S+\.\S+) (v\S+)(?: // indirect)?$", file.read_text(), re.MULTILINE)
     )

@@ -1,4 +1,4 @@
-"""Which calls go to a proxy, seen with the real libraries and a proxy that refuses everything."""
+"""Tests which calls go to a proxy, seen with the real libraries and a proxy that refuses everything."""
 
 import os
 import subprocess

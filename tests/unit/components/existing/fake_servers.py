@@ -28,13 +28,16 @@ def with_docker(**info: Any) -> dict[str, Any]:
 
 
 def listed(*numbers: int) -> list[dict[str, Any]]:
-    """Entries of `servers.existing`: db-N answers at 192.0.2.N."""
+    """Return the entries of `servers.existing`: db-N answers at 192.0.2.N."""
     return [{"name": f"db-{n}", "host": f"192.0.2.{n}", "privateIp": f"10.0.0.{n}"} for n in numbers]
 
 
 @dataclass
 class FakeServer:
-    """facts: lines of the facts script that differ from a sound server's. reach: the answer of reach.sh."""
+    """One fake server.
+
+    facts: lines of the facts script that differ from a sound server's. reach: the answer of reach.sh.
+    """
 
     facts: dict[str, Any] = field(default_factory=dict)
     contact: dict[str, Any] = field(default_factory=dict)
@@ -50,7 +53,7 @@ class FakeServer:
 
 
 class FakeServers(dict[str, FakeServer]):
-    """By address. One that nobody has described is sound."""
+    """Fake servers by address. A server that no test has described is healthy."""
 
     def __missing__(self, host: str) -> FakeServer:
         return self.setdefault(host, FakeServer())
@@ -60,7 +63,7 @@ class FakeServers(dict[str, FakeServer]):
         return self
 
     def claim(self, inputs: Mapping[str, Any]) -> None:
-        """What the provider leaves on a server."""
+        """Record on a server what the provider would leave there."""
         claim = {"stack": inputs["stack"], "name": inputs["name"], "id": inputs["server_id"]}
         facts = {"claim": json.dumps(claim), "prepared": "yes", "engine-is-ours": "yes"}
         self[inputs["ssh"]["host"]].facts |= facts | with_docker(Swarm={"LocalNodeState": "active"})

@@ -1,4 +1,4 @@
-"""What the preflight says of servers in a given state."""
+"""Tests what the preflight says of servers in a given state."""
 
 import json
 from typing import Any

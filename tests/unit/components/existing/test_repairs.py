@@ -77,7 +77,10 @@ def manager(node: str) -> dict[str, Any]:
 
 
 def lose_two(project: Project, **sections: Any) -> list[dict[str, Any]]:
-    """db-3 is promoted and the only manager. Returns the list with new machines for the other two."""
+    """Lose two servers, so that db-3 is promoted and the only manager.
+
+    Return the list with two new machines.
+    """
     project.up(listed(1, 2, 3), **sections)
     project.servers["192.0.2.1"].is_down = project.servers["192.0.2.2"].is_down = True
     project.servers["192.0.2.3"].facts |= {"view": f"{VIEW} galera-3", "voter": "third"} | manager("third")

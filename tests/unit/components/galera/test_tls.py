@@ -1,4 +1,4 @@
-"""A certificate for the members: whom it names, where it lies, and what a stack without it keeps."""
+"""Tests the members' certificate: its names, its location, and what a stack without it keeps."""
 
 import json
 from typing import Any

@@ -24,7 +24,7 @@ def run_functions(
     overrides: str = "",
     fakes: Mapping[str, str] | None = None,
 ) -> "subprocess.CompletedProcess[str]":
-    """`call` after the functions of `files` and then `overrides`; `fakes` come before the real commands.
+    """Run `call` after the functions of `files` and then `overrides`. `fakes` come before the real commands.
 
     Fakes are for the plain shell, which starts in half the time; `last` is their last argument.
     """

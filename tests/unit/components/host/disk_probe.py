@@ -43,7 +43,7 @@ def probe(
 def decide(
     room: Path, machine: FakeMachine, *, note: str | None = None, mark: str | None = None, **how: Any
 ) -> tuple[str, str]:
-    """(disk's name, state), or ("refused", the sentence).
+    """Return the disk's name and state, or "refused" and the message.
 
     `note` is what an interrupted formatting left behind, `mark` what a finished one wrote on the disk.
     """

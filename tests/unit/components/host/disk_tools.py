@@ -212,7 +212,7 @@ class FakeServer:
         return [call for call in self.asked if call.startswith(writers)]
 
     def state_of_disk(self) -> dict[str, str]:
-        """Everything on the disk, and what the server remembers of it."""
+        """Return everything on the disk, and what the server remembers of it."""
         places = [*self.filesystem.rglob("*"), *(self.room / "dev").glob(".*.blkid")]
         kept = [*places, self.fstab, self.room / "state/engine.restart-key"]
         return {str(place): place.read_text() for place in kept if place.is_file()}

@@ -8,7 +8,7 @@ PUBLISHED = {443: (SITE, 8443), 3307: (MEMBER, 3306), 8080: (LONE, 8443)}
 
 
 def run_container(host: FakeHost, bridge: str, address: str) -> None:
-    """A container with its own network, and what Docker sets up for its way out and its published ports."""
+    """Create a container's namespace, with Docker's rules for outgoing traffic and published ports."""
     gateway, cable = f"{address.rpartition('.')[0]}.1", f"veth-{address[4:6]}"
     host.connect(address, cable, "0.0.0.0/32", f"{address}/16")
     host.run(address, f"ip route add default via {gateway}")

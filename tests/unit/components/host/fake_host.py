@@ -39,8 +39,8 @@ class FakeHost(Namespaces):
         self.run("office", "ip addr add 10.8.0.8/8 dev eth0")
 
     def connect(self, name: str, interface: str, near: str, far: str) -> None:
-        """A neighbour of that name: a cable from the host's `interface`, whose address is `near`, to its
-        eth0.
+        """Connect a neighbour of that name: its eth0 leads to the host's `interface`, whose address is
+        `near`.
         """
         self.run(
             "host",

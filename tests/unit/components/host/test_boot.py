@@ -1,4 +1,4 @@
-"""What a boot does: the engine starts behind the firewall and on its disk, or not at all."""
+"""Tests what a boot does: the engine starts behind the firewall and on its disk, or not at all."""
 
 import subprocess
 from pathlib import Path
@@ -19,7 +19,7 @@ put_file() { put_real_file "$room/root$1" "$2" "$3"; }
 
 
 def install(room: Path, call: str, *, closes: bool = True, disk: str = "btrfs", systemd: bool = True) -> None:
-    """One installing function, whose files are written below `room`/root."""
+    """Run one installing function, whose files are written below `room`/root."""
     if systemd:
         (room / "systemd").touch()
     done = run_functions(

@@ -52,7 +52,9 @@ def line_of(server: FakeServer) -> str:
 
 
 def assert_in_service(server: FakeServer) -> None:
-    """Mounted permanently with its mark, nothing left to do, and Docker down until it is started."""
+    """Assert that the disk is mounted permanently with its marker, nothing is left to do, and Docker is
+    stopped.
+    """
     assert server.mounted == ["docker"]
     assert (server.data_root / MARK).read_text() == f"{TYPES[server.plan]}\n"
     assert server.fstab.read_text() == FSTAB + line_of(server)
@@ -85,7 +87,7 @@ def test_a_formatting_that_did_not_end_is_done_again(plan: str, tmp_path: Path) 
 
 
 def assert_data_is_kept(server: FakeServer, plan: str) -> None:
-    """A disk that was complete once comes into service with what is on it."""
+    """Assert that a disk which was once complete comes into service with its data."""
     (server.filesystem / MARK).write_text(f"{TYPES[plan]}\n")
     (server.filesystem / "volume").write_text("rows")
     done = server.set_up()
@@ -162,7 +164,9 @@ def test_a_mounted_disk_is_left_alone(plan: str, tmp_path: Path) -> None:
 
 
 def assert_refused(server: FakeServer, words: str) -> None:
-    """The step ends with `words` in one sentence, and nothing is written, mounted or stopped."""
+    """Assert that the step ends with `words` in one sentence, and that nothing is written, mounted or
+    stopped.
+    """
     (server.filesystem / "precious").write_text("rows")
     before = server.state_of_disk()
     done = server.set_up()

@@ -1,4 +1,4 @@
-"""Which mount points Docker has to wait for, with fakes of util-linux."""
+"""Tests which mount points Docker has to wait for, with fakes of util-linux."""
 
 from pathlib import Path
 

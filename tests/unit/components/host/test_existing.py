@@ -53,7 +53,10 @@ def test_ufw_and_firewalld_give_way_only_to_the_firewall_of_an_ordered_server(
 
 @pytest.fixture(scope="module")
 def host(tmp_path_factory: pytest.TempPathFactory) -> Iterator[FakeHost]:
-    """10.9.0.9 is another server of the stack; 198.51.100.7 comes in on the private interface through NAT."""
+    """Provide a fake server.
+
+    10.9.0.9 is another server of the stack; 198.51.100.7 comes in on the private interface through NAT.
+    """
     if not can_make_namespaces():
         pytest.skip("needs root, network namespaces and iptables")
     made = FakeHost(tmp_path_factory.mktemp("host"))

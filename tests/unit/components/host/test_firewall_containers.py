@@ -65,7 +65,7 @@ CONTAINERS = {(address, port) for address in (MEMBER, SITE, LONE) for port in IN
 
 
 def seen(host: FakeHost) -> dict[str, set[Target]]:
-    """Everything that answers each neighbour."""
+    """Return everything that answers each neighbour."""
     neighbours = {
         "internet": ("internet", PUBLIC, ""),
         "office": ("office", PRIVATE, "10.9.0.9"),

@@ -1,4 +1,4 @@
-"""What the scripts do to files and commands: names, engine settings, images, kernel."""
+"""Tests what the scripts do to files and commands: names, engine settings, images, kernel."""
 
 import json
 from pathlib import Path
@@ -123,7 +123,7 @@ engine_words() {{ :; }}
 def change(
     room: Path, *, written: str, key: str, wanted: str, wanted_key: str, running: str = "yes"
 ) -> tuple[int, list[str], str, str]:
-    """(status, what was done to the engine, daemon.json, stderr)."""
+    """Return the exit status, what was done to the engine, daemon.json, and stderr."""
     (room / "daemon.json").write_text(written + "\n")
     (room / "state").mkdir()
     (room / "state/engine.restart-key").write_text(key + "\n")
@@ -170,7 +170,7 @@ def test_settings_the_engine_cannot_start_with_are_taken_back(tmp_path: Path) ->
 
 
 def fetch(room: Path, docker: str, images: tuple[str, ...]) -> tuple[int, list[str], str]:
-    """(status, pulls, stderr)."""
+    """Return the exit status, the pulls, and stderr."""
     done = run_functions(
         room,
         files=["images"],

@@ -1,4 +1,4 @@
-"""Which packages are installed, from where, and what happens when that fails, in both families."""
+"""Tests which packages are installed, from where, and what happens when that fails, in both families."""
 
 import re
 from pathlib import Path
@@ -11,14 +11,15 @@ PACKAGES = {"debian_packages": ("docker.io", "btrfs-progs", "chrony")}
 
 
 def commands(**found: bool) -> str:
-    """Bash's `command -v`, for a server that has these programs."""
+    """Return a fake of bash's `command -v`, for a server that has these programs."""
     return f'command() {{ [[ " {" ".join(name for name in found if found[name])} " = *" $2 "* ]]; }}'
 
 
 def install(
     room: Path, *, there: str, apt: str, client: bool = True, apparmor: str = "", dockerd: bool = False
 ) -> tuple[int, list[str], str]:
-    """(status, apt-get calls without options, stderr) on a host where the packages `there` are installed.
+    """Return the exit status, apt-get's calls without options, and stderr, given the installed packages
+    `there`.
 
     client: whether the engine's command is there. apparmor: the kernel's switch.
     """
@@ -153,8 +154,9 @@ MODULES = "br_netfilter nft_compat xt_addrtype xt_conntrack"
 def redhat(
     room: Path, *, there: str, dnf: str = "exit 0", modules: str = MODULES, engine: bool = False
 ) -> tuple[int, list[str], str]:
-    """(status, calls of curl and dnf without options, stderr) where packages `there` are installed, and the
-    kernel 6.12 has `modules`.
+    """Return the exit status, the calls of curl and dnf without options, and stderr.
+
+    The packages `there` are installed, and the kernel 6.12 has `modules`.
     """
     (room / "repos").mkdir()
     (room / "modules/6.12").mkdir(parents=True)

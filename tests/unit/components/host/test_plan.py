@@ -1,4 +1,4 @@
-"""What a plan demands of a kernel, and what its daemon.json says."""
+"""Tests what a plan demands of a kernel, and what its daemon.json says."""
 
 import json
 

@@ -28,7 +28,7 @@ SHELLCHECK = shutil.which("shellcheck", path=str(Path(sys.executable).parent)) o
 
 
 def scripts() -> dict[str, tuple[str, str]]:
-    """Name → (dialect, text) of everything that reaches a host."""
+    """Return the dialect and text of every script that reaches a server, by name."""
     settings = settings_for(FULL_PLAN, datacenter="dal13", instance_type="public_cloud")
     entries = [HostEntry(address="10.0.0.12", hostname="galera-2", domain="example.com")]
     return {

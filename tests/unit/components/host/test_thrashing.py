@@ -1,4 +1,4 @@
-"""Which database servers the watch on a server kills, with a fake /proc and a fake `kill`."""
+"""Tests which database servers the watch on a server kills, with a fake /proc and a fake `kill`."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -13,7 +13,7 @@ SILENT = "no answer over SQL"
 
 @dataclass(frozen=True, kw_only=True)
 class FakeServer:
-    """What happens between two samples; by default the server thrashes. Sizes are in KiB."""
+    """A server between two samples; by default it thrashes. Sizes are in KiB."""
 
     samples: int = 12
     faults: int = 10

@@ -1,4 +1,4 @@
-"""What automatic updates may not do, and when a server needs a reboot."""
+"""Tests what automatic updates may not do, and when a server needs a reboot."""
 
 import configparser
 from pathlib import Path

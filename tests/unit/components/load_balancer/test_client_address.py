@@ -1,4 +1,4 @@
-"""What `loadBalancer.clientAddress` changes in a load balancer's files."""
+"""Tests what `loadBalancer.clientAddress` changes in a load balancer's files."""
 
 from components.load_balancer.component import programs
 from components.load_balancer.config import BalancerPlan, configuration

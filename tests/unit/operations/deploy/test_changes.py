@@ -1,4 +1,4 @@
-"""What `preview` shows of Pulumi's plan."""
+"""Tests what `preview` shows of Pulumi's plan."""
 
 from typing import Any
 

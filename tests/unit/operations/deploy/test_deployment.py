@@ -1,4 +1,4 @@
-"""What an interrupted run left in a state, and what becomes of it."""
+"""Tests what an interrupted run left in a state, and what becomes of it."""
 
 from collections.abc import Mapping
 from typing import Any

@@ -1,4 +1,4 @@
-"""How a Docker object is looked up."""
+"""Tests how a Docker object is looked up."""
 
 import subprocess
 from typing import Any

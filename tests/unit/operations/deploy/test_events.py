@@ -1,4 +1,4 @@
-"""What a user sees of a Pulumi run: phases, warnings, and the cause of a failure last."""
+"""Tests what a user sees of a Pulumi run: phases, warnings, and the cause of a failure last."""
 
 import json
 import re
@@ -20,7 +20,7 @@ SYNCED = "galera-swarm:galera:Galera$pulumi-python:dynamic/galera:SyncedMember"
 
 
 def failure_of(first, second):
-    """The SDK reports a traceback, here of an error that was raised while another was handled."""
+    """Return the traceback that the SDK would report for an error raised while another was handled."""
     try:
         try:
             raise first

@@ -1,4 +1,4 @@
-"""What surrounds a changing command, with the real lock on fake servers."""
+"""Tests what surrounds a changing command, with the real lock on fake servers."""
 
 import signal
 from collections.abc import Iterator

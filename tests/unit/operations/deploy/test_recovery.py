@@ -1,4 +1,4 @@
-"""What a killed run leaves behind, and what is done about it."""
+"""Tests what a killed run leaves behind, and what is done about it."""
 
 import json
 import os

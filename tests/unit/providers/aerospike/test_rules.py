@@ -1,4 +1,4 @@
-"""When Aerospike nodes count as one cluster, and which input changes cause an update."""
+"""Tests when Aerospike nodes count as one cluster, and which input changes cause an update."""
 
 from dataclasses import replace
 from typing import Any

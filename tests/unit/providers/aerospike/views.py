@@ -1,4 +1,4 @@
-"""What a healthy Aerospike node reports about its cluster."""
+"""The view that a healthy Aerospike node has of its cluster."""
 
 from providers.aerospike.nodes import NodeView
 

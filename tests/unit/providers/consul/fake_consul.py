@@ -53,7 +53,7 @@ class FakeConsul:
         return f"10.141.0.{10 + self.names.index(name)}:{RPC_PORT}"
 
     def answer(self, own: str, method: str, path: str, body: Any, token: str) -> tuple[int, Any]:
-        """Status and content; the paths that providers/consul asks for."""
+        """Return the status and content for one of the paths that providers/consul requests."""
         self.calls.append(f"{method} {path}")
         path, _, query = path.partition("?")
         if path == "/v1/status/leader":

@@ -37,13 +37,13 @@ def empty_peers(server: FakeServer) -> None:
 
 
 def remake_volume(server: FakeServer) -> None:
-    """As Docker does when the container starts without the volume."""
+    """Recreate the volume, as Docker does when the container starts without it."""
     lose_volume(server)
     (server.root / "volumes" / "consul-data").mkdir()
 
 
 def neighbour(server: FakeServer) -> None:
-    """Another volume whose name is longer."""
+    """Provide another volume, whose name is longer."""
     lose_volume(server)
     (server.root / "volumes" / "consul-data-2").mkdir()
 

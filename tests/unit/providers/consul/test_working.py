@@ -26,7 +26,7 @@ class FakeManager(FakeServer):
 
 @pytest.fixture
 def manager(sites: FakeSites, monkeypatch: pytest.MonkeyPatch) -> FakeManager:
-    """Every task runs by its present spec."""
+    """Provide a manager on which every task runs its current spec."""
     made = object.__new__(FakeManager)
     made.name = "db-1"
     task = SimpleNamespace(is_current=True, phase="running")

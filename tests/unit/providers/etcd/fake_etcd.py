@@ -71,7 +71,9 @@ class FakeEtcdServer(Session):
         return dict(json.loads((self.volume / "etcd.yaml").read_text()))
 
     def start(self) -> None:
-        """Like the container: read the configuration, create data, and claim the entry with its peer URL."""
+        """Start like the container: read the configuration, create data, and claim the entry with its peer
+        URL.
+        """
         config = self.config
         if config["initial-cluster-state"] == "new" and not self.has_data:
             self.cluster.add(self.member, self.url)
@@ -142,7 +144,7 @@ class FakeEtcd:
         return sum(map(self.running, voters)) * 2 > len(voters)
 
     def grow(self, count: int) -> None:
-        """A cluster of so many members that run."""
+        """Build a cluster of that many running members."""
         for server in self.servers[:count]:
             server.volume.mkdir(exist_ok=True)
             self.add(server.member, server.url)

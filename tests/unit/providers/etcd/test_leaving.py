@@ -147,7 +147,7 @@ class TestRevertedShrink:
 
 
 def _shrunk(etcd: Make) -> tuple[FakeEtcd, list[dict[str, Any]]]:
-    """Five members and their `AddedMember` inputs; the run was interrupted after removing the fifth."""
+    """Return five members and their `AddedMember` inputs; the run was killed after removing the fifth."""
     cluster = etcd(5)
     up(cluster, 5)
     added = [adding(server, 5) for server in cluster.servers]

@@ -1,4 +1,4 @@
-"""Which etcd image may follow the running members, or their data."""
+"""Tests which etcd image may follow the running members, or their data."""
 
 import re
 from collections.abc import Sequence

@@ -25,7 +25,7 @@ def member(clock: FakeClock, monkeypatch: pytest.MonkeyPatch) -> FakeMember:
 
 @pytest.fixture
 def network(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeNetwork:
-    """Three servers that the initial bootstrap can reach."""
+    """Return three servers that the initial bootstrap can reach."""
     made = FakeNetwork(tmp_path, 3)
     monkeypatch.setattr(birth_provider, "connect", made.connect)
     return made

@@ -133,7 +133,7 @@ ALL_OF_MYSQL = (
 
 
 def _show_as_mysql(maria: FakeMaria, user: str, host: str) -> list[tuple[Any, ...]]:
-    """MySQL's form: no password, and dynamic privileges on *.* in a separate line."""
+    """Answer in MySQL's form: no password, and dynamic privileges on *.* in a separate line."""
     lines = [f"GRANT USAGE ON *.* TO `{user}`@`{host}`"]
     for on, privileges in maria.grants[user, host].items():
         option = " WITH GRANT OPTION" if "GRANT OPTION" in privileges else ""

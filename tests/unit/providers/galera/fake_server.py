@@ -57,7 +57,7 @@ class FakeServer(Session):
         return path
 
     def set_output(self, *lines: str) -> None:
-        """What the member's container logs."""
+        """Set what the member's container logs."""
         (self.root / "log").write_text("".join(f"{line}\n" for line in lines))
 
 
@@ -89,7 +89,7 @@ class FakeClock:
         self.on_sleep()
 
     def module(self) -> SimpleNamespace:
-        """In place of the module `time`."""
+        """Return a replacement for the module `time`."""
         return SimpleNamespace(monotonic=lambda: self.now, sleep=self.sleep)
 
 

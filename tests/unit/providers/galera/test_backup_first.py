@@ -43,7 +43,7 @@ def network(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeNetwork:
 def upgraded(
     network: FakeNetwork, to: str = "11.4.9-MariaDB", *running: str, has_agents: bool = False
 ) -> list[bool]:
-    """On which servers a backup was taken."""
+    """Return the servers on which a backup was taken."""
     members: list[dict[str, Any]] = [
         {"member": f"galera-{n}", "ssh": ssh(server)} for n, server in enumerate(network.servers, 1)
     ]

@@ -12,7 +12,7 @@ from tests.unit.providers.galera.fake_server import FakeClock, FakeNetwork, Fake
 
 
 def scripts(root: Path, **texts: bytes) -> dict[str, str]:
-    """Init scripts on this machine; `_` in a name stands for a dot."""
+    """Write init scripts on this machine; `_` in a name stands for a dot."""
     (root / "init").mkdir(exist_ok=True)
     for name, text in texts.items():
         (root / "init" / name.replace("_", ".")).write_bytes(text)

@@ -169,7 +169,7 @@ def test_a_password_is_sent_as_the_utf8_that_the_members_were_given(password: st
 
 @pytest.fixture
 def asked(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Members 1 to 4: gone, without SQL, not ready, ready."""
+    """Provide four members: one gone, one without SQL, one not ready, and one ready."""
     log: list[str] = []
 
     @contextmanager

@@ -12,7 +12,7 @@ GALERA = "26.4.23(r1)"
 
 
 def release(text: str) -> Release:
-    """`10.11.14` or `10.11.14/26.4.22`; a trailing `p` marks Percona's server."""
+    """Parse `10.11.14` or `10.11.14/26.4.22`; a trailing `p` marks Percona's server."""
     server, _, galera = text.partition("/")
     kind = "-28.1" if server.endswith("p") else "-MariaDB-1:x"
     return Release(server=server.rstrip("p") + kind, galera=galera or GALERA)

@@ -38,7 +38,7 @@ class FakeHost(Session):
 
 
 class FakeBalancer:
-    """A load balancer that changes with the clock: from this second on, what is behind each port."""
+    """A load balancer that lists what is behind each port from a given second on."""
 
     def __init__(self, clock: FakeClock, monkeypatch: pytest.MonkeyPatch) -> None:
         self.clock = clock

@@ -64,7 +64,7 @@ class FakeMailHandler:
 
 @pytest.fixture(scope="module")
 def certificate(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Of `localhost`, with its key in the same file."""
+    """Create a certificate for `localhost`, with its key in the same file."""
     key, root_key, now = new_key(), new_key(), datetime.now(UTC)
     ends = now + timedelta(days=1)
     file = tmp_path_factory.mktemp("mail") / "both.pem"

@@ -1,4 +1,4 @@
-"""Which members may be missing while expired certificates are renewed one by one."""
+"""Tests which members may be missing while expired certificates are renewed one by one."""
 
 from datetime import UTC, datetime, timedelta
 

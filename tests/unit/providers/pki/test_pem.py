@@ -45,7 +45,7 @@ ACCEPTED = {
 
 
 def handshake(server_file: Path, authority: str) -> None:
-    """Between two ends in memory; raises SSLError."""
+    """Perform a TLS handshake in memory. Raises SSLError."""
     server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     server.load_cert_chain(server_file)
     client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

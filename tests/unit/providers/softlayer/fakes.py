@@ -25,7 +25,7 @@ BAD_BODY = ExpatError("no element found: line 1, column 0")
 
 
 class FakeClock:
-    """Time that passes only while somebody sleeps; `sleeps` remembers how long each time."""
+    """A clock that advances only in `sleep`; `sleeps` records each duration."""
 
     def __init__(self) -> None:
         self.now = 0.0

@@ -1,4 +1,4 @@
-"""Where credentials come from, and the errors when they are missing."""
+"""Tests where credentials come from, and the errors when they are missing."""
 
 from __future__ import annotations
 

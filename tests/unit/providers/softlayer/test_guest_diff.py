@@ -32,7 +32,7 @@ FLAVORED = declared(cpus=None, memory_mb=None, flavor="B1_2X8X25")
 
 
 def state(inputs: GuestInputs, **more: Any) -> dict[str, Any]:
-    """Outputs as Pulumi stores them: numbers are floats."""
+    """Return the outputs as Pulumi stores them: numbers are floats."""
     props = {
         **inputs.to_props(),
         "guest_id": 100,

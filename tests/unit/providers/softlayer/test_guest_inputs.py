@@ -1,4 +1,4 @@
-"""Which declarations are refused, with the field that is wrong."""
+"""Tests which declarations are refused, with the field that is wrong."""
 
 from __future__ import annotations
 

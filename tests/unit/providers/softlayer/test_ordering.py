@@ -20,7 +20,7 @@ def account() -> FakeAccount:
 
 
 def nothing() -> None:
-    """A `still_wanted` that never objects."""
+    """Return a `still_wanted` that never objects."""
 
 
 @pytest.mark.parametrize(

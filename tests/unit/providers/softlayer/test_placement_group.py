@@ -1,4 +1,4 @@
-"""When a placement group stays in the account."""
+"""Tests when a placement group stays in the account."""
 
 from collections.abc import Mapping
 from typing import Any

@@ -1,4 +1,4 @@
-"""When a guest counts as ready, idle or gone, and the messages when a wait times out."""
+"""Tests when a guest counts as ready, idle or gone, and the messages when a wait times out."""
 
 from __future__ import annotations
 

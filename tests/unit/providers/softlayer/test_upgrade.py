@@ -1,4 +1,4 @@
-"""Which offers an upgrade orders, out of a list in which the same size stands several times."""
+"""Tests which offers an upgrade orders, out of a list in which the same size stands several times."""
 
 from __future__ import annotations
 

@@ -33,7 +33,7 @@ class Limited:
         return [path for path in (self.root / ".pulumi-home/tunnels").iterdir() if not path.is_dir()]
 
     def forget_attempts(self) -> None:
-        """As if the pause after an attempt were over."""
+        """Act as if the pause after an attempt were over."""
         for mark in (self.root / ".pulumi-home/tunnels").glob("*.*"):
             mark.rmdir()
 

@@ -170,7 +170,10 @@ def _remove(server: FakeServer, found: re.Match[str], _stdin: str) -> str:
 
 
 def _services(server: FakeServer, found: re.Match[str], _stdin: str) -> str:
-    """As in Docker 20.10, a task counts as running until its exit is reported, even on a dead node."""
+    """List the services.
+
+    As in Docker 20.10, a task counts as running until its exit is reported, even on a dead node.
+    """
     swarm = _swarm(server)
     lines = []
     for part in found[0].split(" && "):

@@ -47,7 +47,7 @@ class FakeService:
     wanted: int = 1
 
     def places(self, swarm: "FakeSwarm") -> list[tuple[str, str]]:
-        """Slot and node id of each of its tasks whose exit has not been reported."""
+        """Return the slot and node id of each of its tasks whose exit has not been reported."""
         names = {name for name, service in swarm.services.items() if service is self}
         return [
             (slot, node.node_id)

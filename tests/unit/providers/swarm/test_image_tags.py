@@ -17,7 +17,10 @@ TOKEN = "a stranger's"
 
 @dataclass
 class Registry:
-    """Has `library/mariadb:11.8`. realm: where anonymous tokens come from; empty if none is needed."""
+    """A registry with `library/mariadb:11.8`.
+
+    realm: where anonymous tokens come from; empty if none is needed.
+    """
 
     address: str = ""
     realm: str = ""

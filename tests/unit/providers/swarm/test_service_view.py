@@ -1,4 +1,4 @@
-"""What is missing until a service runs as it should."""
+"""Tests what is missing until a service runs as it should."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Whether the task that runs is the wanted one."""
+"""Tests whether the task that runs is the wanted one."""
 
 from typing import Any
 

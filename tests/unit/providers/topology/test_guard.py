@@ -24,7 +24,7 @@ class FakeStack:
         return checked.failures[0].reason if checked.failures else None
 
     def begins(self, identities: str, **further: Any) -> None:
-        """An `up` that is killed after the guard."""
+        """Simulate an `up` that is killed after the guard."""
         checked = TopologyGuardProvider().check(self.guard, self._inputs(identities) | further)
         assert checked.failures == []
         self.guard = checked.inputs

@@ -22,7 +22,7 @@ def recorded(*services: str, carrying: int = 1) -> dict[str, Any]:
 
 
 def probe(state: dict[str, Any], *forgotten: str) -> None:
-    """Pulumi's probe: the recorded inputs without `check`, with the ids of replaced resources unknown."""
+    """Return Pulumi's probe: the recorded inputs without `check`, with unknown IDs of replaced resources."""
     news = state | dict.fromkeys(forgotten, UNKNOWN)
     assert news.keys() == state.keys()
     assert TopologySettledProvider().diff("settled", state, news).replaces == []

@@ -31,7 +31,7 @@ def rounds(
 
 
 def skip(world: World, *numbers: int) -> None:
-    """A transaction that these members do not log."""
+    """Commit a transaction that these members do not log."""
     for n, member in enumerate(world.members, start=1):
         member.commit(member.number + 1, logs=n not in numbers)
 

@@ -15,7 +15,10 @@ LOCAL = 2
 
 
 class History:
-    """order: what all members have committed. The first member keeps its log unless a test drops it."""
+    """A cluster's transactions.
+
+    order: what all members have committed. The first member keeps its log unless a test drops it.
+    """
 
     def __init__(self, root: Path, clock: FakeClock) -> None:
         self.world, self.clock, self.order = World(root), clock, list[Gtid]()

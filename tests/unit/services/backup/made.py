@@ -33,7 +33,7 @@ def catalogue(text: str) -> Catalogue:
 
 @st.composite
 def histories(draw: st.DrawFn) -> Catalogue:
-    """Weeks of backups and logs, with overlaps, gaps, idle times and new timelines."""
+    """Return weeks of backups and logs, with overlaps, gaps, idle times and new timelines."""
     backups, logs = list[Backup](), list[Log]()
     at, number, archived, line = 0, 0, 0, "a.1.s"
     events = st.sampled_from(["log", "log", "log", "overlap", "backup", "backup", "gap", "restore"])

@@ -13,7 +13,7 @@ from tests.unit.services.backup.fakes import FakeClock, World
 
 @pytest.fixture(autouse=True)
 def tested(world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Backups were switched on just now. Returns the members beside which a restore test was started."""
+    """Fake backups that were just switched on. Return the members beside which a restore test was started."""
     world.notes.update(born=Note("galera-1", clock.now), line=Note("galera-1", clock.now, "first"))
     started: list[str] = []
 

@@ -1,4 +1,4 @@
-"""Which bytes of the archived binary log a restore replays."""
+"""Tests which bytes of the archived binary log a restore replays."""
 
 from pathlib import Path
 

@@ -54,7 +54,9 @@ def test_the_newest_state_is_the_same_whichever_entries_are_misdated(
 
 
 def advanced(found: Catalogue, step: int, error: int, keep: Keep) -> Catalogue:
-    """Six hours of one transaction and one log, and every fourth time a backup; then a cleanup."""
+    """Simulate six hours, each with one transaction and one log and every fourth with a backup, and then a
+    cleanup.
+    """
     now = START + step * STEP + error
     found = appended(found, Log(id=f"l{step}", at=now - 9, line="x.1.s", first=step - 1, last=step))
     if step % 4 == 0:

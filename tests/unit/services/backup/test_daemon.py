@@ -1,4 +1,4 @@
-"""What an agent starts by itself, and what a backup records in the notebook. The stream is a fake."""
+"""Tests what an agent starts by itself, and what a backup records in the notebook. The stream is a fake."""
 
 import shutil
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""What a partial restore reports when its copy is already finished."""
+"""Tests what a partial restore reports when its copy is already finished."""
 
 import json
 from pathlib import Path

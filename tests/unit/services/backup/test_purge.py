@@ -1,4 +1,4 @@
-"""When a member's binary log is purged before it expires."""
+"""Tests when a member's binary log is purged before it expires."""
 
 from types import SimpleNamespace
 
@@ -21,7 +21,7 @@ def disk(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
 
 @pytest.fixture(autouse=True)
 def archivers(world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch) -> list[Archiver]:
-    """Several snapshots were archived two hours ago, and nothing since."""
+    """Return archivers that archived several snapshots two hours ago, and nothing since."""
     monkeypatch.setattr(member_log, "_MOST_FILES", 2)
     back_up(world, clock)
     running = rounds(world, clock, 1)

@@ -95,7 +95,7 @@ def test_the_archive_goes_on_while_the_cluster_takes_no_writes(tmp_path: Path) -
 
 
 def selected(logged: dict[str, int], target: Target) -> str:
-    """logged: GTIDs with their times."""
+    """Return what a restore selects. `logged` has GTIDs with their times."""
     selection = Selection(Gtid(1, 1, 5), parse_gtids("0-7-10"))
     selection.aim(target)
     transactions = [made.transaction(gtid, time=time) for gtid, time in logged.items()]

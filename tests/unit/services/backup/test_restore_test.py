@@ -1,4 +1,4 @@
-"""Which backups a restore test opens, and what it records about each window."""
+"""Tests which backups a restore test opens, and what it records about each window."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
@@ -54,7 +54,7 @@ class FakeRestores:
         self.store += f"p{len(self.store)} {' '.join(tags)}\n"
 
     def run(self, **faults: BackupError) -> None:
-        """faults: the error to raise for each backup."""
+        """Run a restore test. `faults` has the error to raise for each backup."""
         agent, found = MagicMock(), catalogue(self.store)
         agent.notebook.read, agent.repository.save_text = Notes, self._save
         agent.repository.with_checksums = lambda _, use: use(Path("unused"))

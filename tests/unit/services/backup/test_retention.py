@@ -1,4 +1,4 @@
-"""What is removed from the repository, and what never is."""
+"""Tests what is removed from the repository, and what never is."""
 
 import pytest
 from hypothesis import given

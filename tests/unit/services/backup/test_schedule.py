@@ -1,4 +1,4 @@
-"""When a backup or a restore test is due, whose turn it is, and when something is late."""
+"""Tests when a backup or a restore test is due, whose turn it is, and when something is late."""
 
 from datetime import UTC, datetime
 

@@ -1,4 +1,4 @@
-"""What restores and restore tests do in a member's volume."""
+"""Tests what restores and restore tests do in a member's volume."""
 
 import itertools
 import os

@@ -1,4 +1,4 @@
-"""Which windows of the log await a restore test, and what `backups` shows for each."""
+"""Tests which windows of the log await a restore test, and what `backups` shows for each."""
 
 import pytest
 

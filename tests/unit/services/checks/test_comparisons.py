@@ -1,4 +1,4 @@
-"""What the comparisons find and read, and how much memory they need."""
+"""Tests what the comparisons find and read, and how much memory they need."""
 
 import json
 import time

@@ -1,4 +1,4 @@
-"""When writes count as blocked, and what is named as the cause."""
+"""Tests when writes count as blocked, and what is named as the cause."""
 
 import threading
 from dataclasses import replace
@@ -16,7 +16,10 @@ READER = Session(seconds=30, statement="/* report */ (SELECT SLEEP(99))", waits_
 
 
 def judged(member, probe="commits", others=None):
-    """Thirty seconds of samples. member: its fields at a time. Returns the verdict and the probes."""
+    """Judge thirty seconds of samples; `member` gives its fields at a time.
+
+    Return the verdict and the probes.
+    """
     probes, never = [], threading.Event()
 
     def write(sample):

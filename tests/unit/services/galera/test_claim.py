@@ -1,4 +1,4 @@
-"""How a member claims the writer role, and gives it back."""
+"""Tests how a member claims the writer role, and gives it back."""
 
 import os
 import signal
@@ -159,7 +159,7 @@ routing_loop
 
 @pytest.fixture
 def keeper(shell: Shell) -> Iterator[Shell]:
-    """A member whose routing_loop wakes only on a notification during the test."""
+    """Yield a member whose routing_loop wakes only on a notification during the test."""
     for name in ("leavers", "asked"):
         (shell.run_dir / name).mkdir()
     (shell.run_dir / "done").touch()

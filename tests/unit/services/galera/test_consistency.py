@@ -28,7 +28,7 @@ def query_event(sql: bytes) -> bytes:
 
 
 def buffer(seqno: int, sql: bytes) -> bytes:
-    """A write set as it lies in Galera's ring buffer."""
+    """Return a write set as it lies in Galera's ring buffer."""
     write_set = b"G" + bytes(63) + query_event(sql)
     write_set += bytes(-len(write_set) % 8)
     return struct.pack("<qQIHbb", seqno, 1, 24 + len(write_set), 1, 1, 0) + write_set

@@ -25,7 +25,7 @@ class Member:
 
 
 def quiet(data: list[int]) -> str:
-    """The position of the first view in the run of views that ends the data."""
+    """Return the position of the first view in the run of views that ends the data."""
     views = list(itertools.takewhile(lambda event: event < 0, reversed(data)))
     return str(len(data) - len(views) + 1) if views else "-"
 

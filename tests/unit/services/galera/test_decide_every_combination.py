@@ -28,7 +28,7 @@ def answer(member: str, state: str) -> Answer | None:
 
 
 def bootstrapping(decider: Decider, states: tuple[str, ...], absent: tuple[str, ...] = ()) -> set[str]:
-    """The members that would bootstrap, each by its own verdict."""
+    """Return the members that would bootstrap, each by its own verdict."""
     answers = [answer for answer in map(answer, NAMES, states) if answer is not None]
     verdicts = {answer.member: decider.decide(answer.member, answers, absent).verdict for answer in answers}
     assert "birth" not in verdicts.values(), "nobody has a permit"

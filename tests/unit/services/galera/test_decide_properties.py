@@ -57,7 +57,7 @@ absents = st.lists(names, max_size=2, unique=True)
 
 
 def left_behind(answer: Answer, table: Sequence[Answer]) -> bool:
-    """Whether a member of the Primary component that continued without it has answered, with data."""
+    """Return whether a member of the Primary component that continued without it has answered, with data."""
     return any(
         other.data == "position" and other.uuid == answer.uuid
         for other in table
@@ -66,7 +66,7 @@ def left_behind(answer: Answer, table: Sequence[Answer]) -> bool:
 
 
 def forked(answer: Answer, other: Answer) -> bool:
-    """Whether this member's data goes beyond a point that only the other's lineage has."""
+    """Return whether this member's data goes beyond a point that only the other's lineage has."""
     entries = {entry for entry in other.lineage.split(",") if entry != "-"} - set(answer.lineage.split(","))
     return any(int(entry.partition("/")[0]) < answer.seqno for entry in entries)
 

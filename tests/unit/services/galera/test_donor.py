@@ -1,4 +1,4 @@
-"""Which state transfers a donor aborts: only those to a joiner that has left the view."""
+"""Tests which state transfers a donor aborts: only those to a joiner that has left the view."""
 
 import pytest
 
@@ -123,7 +123,7 @@ kill -KILL $(with_descendants <<<"$!")
 
 
 def peer_answer(member: int, gives: str = "-", phase: str = "primary", line: str = "") -> str:
-    """A peer's answer. One without `gives` or `line` runs older scripts."""
+    """Return a peer's answer. One without `gives` or `line` runs older scripts."""
     word = (f"gives={gives} " if gives else "") + (f"line={line} " if line else "")
     return f"answer member=galera-{member} epoch=00 phase={phase} {word}address=10.0.0.{member}\n"
 

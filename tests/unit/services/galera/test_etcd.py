@@ -27,7 +27,7 @@ def client(peers: FakePeers, etcd: FakeEtcd) -> Shell:
 
 
 def ask(client: Shell, etcd: FakeEtcd, script: str, **more: str) -> str:
-    """What the script prints, and `fails` if it fails."""
+    """Return what the script prints, and `fails` if it fails."""
     return client.run(f"{SOURCE}{{ {script}; }} || printf fails", **{"GALERA_ETCD": etcd.endpoint, **more})
 
 

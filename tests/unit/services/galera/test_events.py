@@ -1,4 +1,4 @@
-"""Which member runs the events, and what a server is started with."""
+"""Tests which member runs the events, and what a server is started with."""
 
 import subprocess
 from pathlib import Path

@@ -205,7 +205,7 @@ def test_a_promise_given_again_in_the_meantime_stays(peers: FakePeers) -> None:
 
 
 def should_step_down(shell: Shell, answers: list[Answer], alone: int, absent: str = "") -> str:
-    """What galera-1 does after that many seconds without quorum."""
+    """Return what galera-1 does after that many seconds without quorum."""
     me = Answer(
         member="galera-1", phase="nonprimary", data="unknown", view=tuple(VIEW.split(",")), view_seqno=10
     )

@@ -1,4 +1,4 @@
-"""What a member's polls conclude when it is desynced, overloaded or behind, or its login is refused."""
+"""Tests what a member's polls conclude when it is desynced, overloaded or behind, or its login is refused."""
 
 import time
 
@@ -18,7 +18,10 @@ def listen(shell: Shell) -> None:
 
 
 def polled(shell: Shell, before: str, polls: list[str], others: str = "200", ticks: int = 0) -> list[str]:
-    """The result of each poll. others: their HTTP statuses. ticks: the server's CPU time in each poll."""
+    """Return the result of each poll.
+
+    others: their HTTP statuses. ticks: the server's CPU time in each poll.
+    """
     (shell.run_dir / "serves").write_text(f"{time.time_ns() // 1000} {before} earlier\n")
     (shell.run_dir / "server_pid").write_text(".\n")
     listen(shell)

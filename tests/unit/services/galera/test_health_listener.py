@@ -31,7 +31,7 @@ class Listener:
     port: int
 
     def get(self, path: str) -> str:
-        """The last line of the first response that is up to date."""
+        """Return the last line of the first response that is up to date."""
         while "Repeated: yes" in (lines := self.response(path)):
             time.sleep(0.02)
         return lines[-1]
@@ -79,7 +79,7 @@ def _listens(port: int) -> bool:
 
 
 def stamp(seconds: int = 60) -> int:
-    """A timestamp for a state file; in the future, so that it stays fresh on a slow machine."""
+    """Return a timestamp for a state file; in the future, so that it stays fresh on a slow machine."""
     return (time.time_ns() + seconds * 10**9) // 1000
 
 

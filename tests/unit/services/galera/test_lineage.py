@@ -12,12 +12,12 @@ KEPT = 24
 
 @pytest.fixture(autouse=True)
 def client(peers: FakePeers) -> None:
-    """A fake client: a member that becomes Primary also queries its server for time zones."""
+    """Install a fake client. A member that becomes Primary also queries its server for time zones."""
     peers.program("mariadb", "exit 0")
 
 
 def bootstraps(shell: Shell, *seqnos: int) -> list[str]:
-    """The lineage after bootstraps at these positions, each followed by a first view."""
+    """Return the lineage after bootstraps at these positions, each followed by a first view."""
     script = f"""
         for seqno in {" ".join(map(str, seqnos))}; do
             extend_lineage {UUID_A} $seqno
@@ -158,7 +158,7 @@ def primary(
     view_seqno: int = 13,
     view: str = "galera-1,galera-2",
 ) -> Shell:
-    """One of the members that run in a Primary view, by default of two."""
+    """Return one of the members that run in a Primary view, by default of two."""
     shell = peers.member(f"galera-{number}", f"10.0.0.{number}")
     (shell.run_dir / "phase").write_text("joining\n")
     (shell.run_dir / "was_primary").write_text("yes\n")

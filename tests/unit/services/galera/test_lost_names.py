@@ -9,7 +9,7 @@ from tests.unit.services.galera.tables import UUID_A, UUID_B
 
 
 def acquainted(peers: FakePeers) -> list[Shell]:
-    """Three members that have reached each other, and then lost DNS."""
+    """Return three members that have reached each other, and then lost DNS."""
     members = three(peers)
     for member in members[:2]:
         asked(member)
@@ -18,7 +18,7 @@ def acquainted(peers: FakePeers) -> list[Shell]:
 
 
 def moved(peers: FakePeers, member: Shell, address: str) -> Shell:
-    """The member in a new container, with the addresses that its volume holds."""
+    """Return the member in a new container, with the addresses that its volume holds."""
     peers.cut(member.address)
     again = peers.member(member.name, address)
     (member.keep / "peers").rename(again.keep / "peers")

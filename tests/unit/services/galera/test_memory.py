@@ -1,4 +1,4 @@
-"""How a member measures its memory and reports a shortage. An end-to-end module ends real sessions."""
+"""Tests how a member measures its memory and reports a shortage. An end-to-end module ends real sessions."""
 
 from pathlib import Path
 

@@ -51,7 +51,7 @@ MYSQL = "[[ -s '{run}/newborn/mysqld.pid' ]] || exit 1\n"
 
 @pytest.fixture
 def percona(peers: FakePeers) -> Iterator[Shell]:
-    """A member whose image has mysqld, mysql and chroot, and neither MariaDB's programs nor gosu."""
+    """Yield a member whose image has mysqld, mysql and chroot, and neither MariaDB's programs nor gosu."""
     made = peers.member("galera-1", "10.0.0.1")
     made.flavor = "percona/flavor"
     (peers.programs / "gosu").unlink()
@@ -74,7 +74,7 @@ def client(shell: Shell, body: str) -> None:
 
 
 def calls(shell: Shell) -> list[list[str]]:
-    """The command line of each start of the server."""
+    """Return the command line of each start of the server."""
     text = (shell.run_dir / "mysqld.args").read_text()
     return [call.splitlines() for call in text.split("--\n") if call]
 

@@ -13,7 +13,7 @@ LEFT_TOO = primary("g3", view=TWO, lineage="7/aa")
 
 
 def judged(shell: Shell, me: str, *answers: Answer) -> str:
-    """The judgement of member `me`, given these answers."""
+    """Return the judgement of member `me`, given these answers."""
     table = "\n".join([f"self {me}", "absent ", *(answer.line() for answer in answers)])
     return shell.run("classify_split", stdin=table + "\n")
 

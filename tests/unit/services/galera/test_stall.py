@@ -47,7 +47,7 @@ def member(shell: Shell) -> Shell:
 
 
 def examined(member: Shell, samples: str, flow: str, *others: str, **more: str) -> str:
-    """The action taken at each sample. A peer with an empty answer is in the view but unreachable."""
+    """Return the action taken at each sample. A peer with an empty answer is in the view but unreachable."""
     view = ",".join(["galera-1", *(f"p{n}" for n in range(len(others)))])
     (member.keep / "view").write_text(f"{UUID_A} 5 {view}{more.get('has_left', '')}\n")
     lines = (

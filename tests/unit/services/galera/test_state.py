@@ -1,4 +1,4 @@
-"""How a member classifies the data in its volume."""
+"""Tests how a member classifies the data in its volume."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""What init scripts that were written for the official image may call."""
+"""Tests what init scripts that were written for the official image may call."""
 
 import subprocess
 from pathlib import Path

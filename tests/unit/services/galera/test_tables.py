@@ -1,4 +1,4 @@
-"""Which member reports the tables that may differ to `status`."""
+"""Tests which member reports the tables that may differ to `status`."""
 
 import subprocess
 

@@ -21,7 +21,7 @@ server_starts_with() {
 
 
 def output_of(shell: Shell, script: str, *log: str) -> list[str]:
-    """The output of a script that has the functions of `trial`, with a log on its stdin."""
+    """Return the output of a script that has the functions of `trial`, with a log on its stdin."""
     done = subprocess.run(
         ["bash", "-c", f'. "$program_dir/trial"; {script}'],
         input="".join(f"{line}\n" for line in log),

@@ -1,4 +1,4 @@
-"""Whether the system tables match the server, by their files; and which data an image may open."""
+"""Tests whether the system tables match the server, by their files; and which data an image may open."""
 
 import pytest
 
@@ -6,7 +6,10 @@ from tests.unit.services.galera.shell import Shell
 
 
 def has_tables(shell: Shell, version: int, *, unfinished: bool = False) -> None:
-    """A .frm file has the version of the server that created it in the four bytes from offset 51."""
+    """Create the system tables' files.
+
+    A .frm file has the version of the server that created it in the four bytes from offset 51.
+    """
     (shell.data / "mysql").mkdir(exist_ok=True)
     text = b"\xfe\x01" + bytes(49) + version.to_bytes(4, "little") + bytes(9)
     (shell.data / "mysql" / "global_priv.frm").write_bytes(text)

@@ -1,4 +1,4 @@
-"""How notify records a view, and what it must never lose."""
+"""Tests how notify records a view, and what it must never lose."""
 
 import subprocess
 

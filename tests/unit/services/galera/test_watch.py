@@ -48,7 +48,7 @@ def was_primary(shell: Shell) -> Shell:
 
 
 def polls(shell: Shell, *phases: str, peers: str = WITHOUT_US, before: str = "") -> str:
-    """The result of a check every twenty seconds in these phases, with this answer from the peers.
+    """Return the result of a check every twenty seconds in these phases, with this answer from the peers.
 
     A number in place of a phase skips that many more seconds without a check.
     """

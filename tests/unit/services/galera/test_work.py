@@ -23,7 +23,7 @@ done
 def reports(
     shell: Shell, name: str = "mariadbd", ticks: int = 0, size: int = 1 << 20, samples: int = 2
 ) -> int:
-    """How many reports `up` finds in the log."""
+    """Return how many reports `up` finds in the log."""
     log = shell.run(FAKE_PROCESS, NAME=name, TICKS=str(ticks), BYTES=str(size), SAMPLES=str(samples))
     fake_manager = Mock()
     fake_manager.run.return_value.stdout = log

@@ -1,1 +1,1 @@
-"""What monitoring brings into its containers."""
+"""Tests the files that monitoring puts into its containers."""

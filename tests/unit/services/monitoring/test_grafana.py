@@ -12,7 +12,7 @@ START = ROOT / "services" / "monitoring" / "grafana.sh"
 
 @pytest.fixture
 def place(tmp_path: Path) -> Path:
-    """A directory with programs that record their arguments, and the password file."""
+    """Return a directory with programs that record their arguments, and the password file."""
     for name in ("grafana", "run.sh"):
         program = tmp_path / name
         program.write_text(f'#!/bin/sh\necho "{name} $* $(cat)" >>{tmp_path}/noted\nexit "$FAILS"\n')
@@ -22,7 +22,7 @@ def place(tmp_path: Path) -> Path:
 
 
 def started(place: Path, *, fails: int = 0) -> tuple[list[str], str]:
-    """The recorded calls, and the script's output."""
+    """Return the recorded calls, and the script's output."""
     script = START.read_text().replace("/run.sh", f"{place}/run.sh")
     script = script.replace("/run/secrets/monitoring_grafana_password", f"{place}/word")
     paths = {"GF_PATHS_DATA": str(place), "GF_PATHS_HOME": "/home-of-it", "GF_PATHS_CONFIG": "/its.ini"}

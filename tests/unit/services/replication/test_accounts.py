@@ -1,4 +1,4 @@
-"""Which accounts are copied, how their privileges are read, and the statements that change them."""
+"""Tests which accounts are copied, how their privileges are read, and the statements that change them."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""What the check of a source refuses, what it warns of, and the fix that it names."""
+"""Tests what the check of a source refuses, what it warns of, and the fix that it names."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -29,7 +29,7 @@ ERROR, WARNING = False, True
 
 
 def source(**changes: Any) -> Source:
-    """A source without problems. changes: fields, or else variables."""
+    """Return a source without problems. changes: fields, or else variables."""
     fields = {name: changes.pop(name) for name in list(changes) if name in Source.__annotations__}
     variables = {
         "log_bin": "ON",

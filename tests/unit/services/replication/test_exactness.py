@@ -1,4 +1,4 @@
-"""Which statements stop replication, and which tables have to be copied again."""
+"""Tests which statements stop replication, and which tables have to be copied again."""
 
 from contextlib import suppress
 

@@ -1,4 +1,4 @@
-"""Where a member resumes, and when a lag counts as growing."""
+"""Tests where a member resumes, and when a lag counts as growing."""
 
 import pytest
 

@@ -24,7 +24,10 @@ Transaction = list[tuple[str, str]] | str
 
 
 def log(transactions: Iterable[Transaction], suffix: str = "") -> list[Event]:
-    """The n-th transaction ends at offset n. suffix: of row events, as MariaDB names them."""
+    """Return a log whose n-th transaction ends at offset n.
+
+    `suffix` is that of row events, as MariaDB names them.
+    """
     events = []
     for end, transaction in enumerate(transactions, start=1):
         parts = [("Query", transaction)] if isinstance(transaction, str) else []

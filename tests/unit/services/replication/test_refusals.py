@@ -1,4 +1,4 @@
-"""What `recopy`, the cutover and the copy refuse, with fake servers."""
+"""Tests what `recopy`, the cutover and the copy refuse, with fake servers."""
 
 import json
 from contextlib import nullcontext
@@ -18,7 +18,7 @@ from services.replication.replication_agent.zones import Zones
 def fake_server(
     *, read_only: str = "OFF", is_replica: bool = False, node: str = "", size: str = "", stack: Any = None
 ) -> MagicMock:
-    """stack: the tables of a galera-swarm cluster, by name."""
+    """Return a fake server. `stack` has the tables of a galera-swarm cluster, by name."""
     server = MagicMock(is_mysql=False, version=(10, 11, 14), tables=stack or {})
     notify = "" if stack is None else "/opt/galera-swarm/notify"
     server.variables = {"read_only": read_only, "wsrep_notify_cmd": notify}

@@ -1,4 +1,4 @@
-"""What a stop requires is stored beside its message, and is also known for a stop by release 0.4.0."""
+"""Tests what a stop requires is stored beside its message, and is also known for a stop by release 0.4.0."""
 
 import json
 from unittest.mock import MagicMock

@@ -1,4 +1,4 @@
-"""What the relay keeps from the replica, and that everything else arrives unchanged."""
+"""Tests what the relay keeps from the replica, and that everything else arrives unchanged."""
 
 import struct
 import zlib

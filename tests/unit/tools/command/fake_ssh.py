@@ -175,7 +175,7 @@ class _Files(paramiko.SFTPServerInterface):
 
 @contextmanager
 def fake_ssh_server(root: Path, client_key: paramiko.PKey) -> Iterator[FakeSshServer]:
-    """A server that is closed at the end."""
+    """Run a server, and close it at the end."""
     server = FakeSshServer(root, client_key)
     try:
         yield server

@@ -1,4 +1,4 @@
-"""What counts as a change, and which change replaces."""
+"""Tests what counts as a change, and which change replaces."""
 
 from typing import Any
 

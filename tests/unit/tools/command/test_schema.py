@@ -1,4 +1,4 @@
-"""What the plugin records, against the published schema as the installed SDK carries it."""
+"""Tests what the plugin records, against the published schema as the installed SDK carries it."""
 
 import inspect
 import typing
@@ -34,7 +34,7 @@ CONNECTION = INPUTS["command:remote:Command"]["connection"]
 
 
 def json_type(annotation: Any) -> type | None:
-    """How a value of the SDK's type arrives at the plugin."""
+    """Return how a value of the SDK's type arrives at the plugin."""
     origin = typing.get_origin(annotation) or annotation
     if origin in (int, float):
         return float
@@ -50,7 +50,7 @@ def json_type(annotation: Any) -> type | None:
 
 
 def published(arguments: type) -> dict[str, tuple[type | None, bool]]:
-    """Type of each input, and whether it is required."""
+    """Return the type of each input, and whether it is required."""
     names = sdk.input_type_py_to_pulumi_names(arguments)
     required = {
         names[name]
