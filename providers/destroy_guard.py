@@ -31,7 +31,9 @@ class DestroyRefusedError(Exception):
 
 @dataclass(frozen=True, kw_only=True)
 class DestroyGuardArgs:
-    """servers: where the lock is. needed: the outputs with generated passwords of what a destroy leaves.
+    """The guard's inputs.
+
+    servers: where the lock is. needed: the outputs with generated passwords of what a destroy leaves.
 
     receipt: a file that `check` creates. Nothing else tells the program that no `--target` skipped the guard.
     """
@@ -100,7 +102,10 @@ class DestroyGuardProvider(StatelessProvider):
 
 
 class DestroyGuard(ResourceOf[DestroyGuardArgs], module="stack", name="DestroyGuard"):
-    """With `protect`, Pulumi itself refuses the destroy, also in its preview."""
+    """Stops a destroy that would lose data.
+
+    With `protect`, Pulumi itself refuses the destroy, also in its preview.
+    """
 
     PROVIDER = DestroyGuardProvider
 

@@ -41,7 +41,10 @@ def watch(provider: type) -> None:
 
 
 def is_unknown(value: Any) -> bool:
-    """Unknowns arrive as SDK objects or, from older plugin hosts, as the SDK's marker string."""
+    """Return whether a value is unknown.
+
+    Unknowns arrive as SDK objects or, from older plugin hosts, as the SDK's marker string.
+    """
     return isinstance(value, Unknown) or bool(value == UNKNOWN)
 
 

@@ -91,7 +91,10 @@ def holders_report(reports: Sequence[AgentReport]) -> AgentReport:
 
 @dataclass(frozen=True, kw_only=True)
 class ReplicationStartedArgs:
-    """ssh: the members' servers, in order. members: their names. triggers: change when the agents restart."""
+    """The inputs of the wait for replication.
+
+    ssh: the members' servers, in order. members: their names. triggers: change when the agents restart.
+    """
 
     ssh: Sequence[SshInputs]
     members: Sequence[str]
@@ -99,7 +102,7 @@ class ReplicationStartedArgs:
 
 
 class ReplicationStartedProvider(StatelessProvider):
-    """Only waits. The agents check, copy and replicate on their own, also when `up` is not running."""
+    """Waits for the agents, which check, copy and replicate on their own, also when `up` is not running."""
 
     INPUTS: ClassVar = inputs_of(ReplicationStartedArgs)
     COMPARED: ClassVar = all_but(INPUTS, "ssh", "members")

@@ -73,7 +73,10 @@ class RestartCheckProvider(StatelessProvider):
         """
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """A new member cannot cost the quorum. Raises ERROR if the other members would reject it."""
+        """Check only that the other members would accept a new member, which cannot cost the quorum.
+
+        Raises ERROR.
+        """
         self._refuse_unfit(props)
         return CreateResult(str(props["member"]), outs=without_provider(props))
 

@@ -97,7 +97,7 @@ watch(StatelessProvider)
 
 
 class RepeatedProvider(StatelessProvider):
-    """For a step or readiness check that runs at creation, and in the same way at every update."""
+    """The base class of a step or readiness check that runs at creation and again at every update."""
 
     ID: ClassVar[str]
     """The resource's id, with inputs in braces."""

@@ -1,4 +1,4 @@
-"""Aerospike's info protocol: what asinfo speaks with a node, over any stream of bytes.
+"""Implements Aerospike's info protocol, which asinfo uses, over any stream of bytes.
 
 A request is a header of eight bytes (version 2, type 1, the body's length in six bytes, big end first) and
 one command in each line. The answer has the same form, with "<command> TAB <value>" in each line.
@@ -20,7 +20,7 @@ _CHUNK = 65536
 
 
 class Stream(Protocol):
-    """As much of a socket as is needed."""
+    """The part of a socket's interface that the protocol needs."""
 
     def sendall(self, data: bytes, /) -> object:
         """Send everything."""
@@ -30,7 +30,7 @@ class Stream(Protocol):
 
 
 class InfoError(Exception):
-    """What came over the line is not the info protocol, or broke off."""
+    """The received data is not the info protocol, or is incomplete."""
 
 
 class RefusedError(InfoError):
@@ -167,7 +167,7 @@ def _exactly(stream: Stream, size: int) -> bytes:
 
 
 def _first_word(found: Mapping[str, str]) -> str:
-    """Return the node's answer instead of the expected one, such as that it wants a login."""
+    """Return the start of a node's unexpected answer, such as a demand for a login, for an error message."""
     for command, value in found.items():
         return f"; it answered {command} {value}"[:120]
     return ""

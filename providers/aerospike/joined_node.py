@@ -60,7 +60,10 @@ class JoinedNodeProvider(RepeatedProvider):
         return _await(props)
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The nodes after this one have not changed yet, so they still answer on the former port."""
+        """Wait until the changed node has joined.
+
+        The nodes after this one have not changed yet, so they still answer on the former port.
+        """
         nodes = _news["nodes"]
         end = [node["node"] for node in nodes].index(_news["node"]) + 1
         nodes = [*nodes[:end], *({**node, "port": _olds["port"]} for node in nodes[end:])]

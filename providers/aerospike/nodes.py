@@ -54,7 +54,7 @@ class Nodes:
     """Queries the nodes in parallel, over SSH sessions that are kept open and reopened when they break."""
 
     def __init__(self, nodes: Sequence[Mapping[str, Any]], port: int) -> None:
-        """`port` applies to the nodes that have no `port` of their own."""
+        """Prepare the queries. `port` applies to the nodes that have no `port` of their own."""
         self._ports = {str(node["node"]): int(node.get("port", port)) for node in nodes}
         self._ssh = {str(node["node"]): node["ssh"] for node in nodes}
         self._links: dict[str, tuple[AbstractContextManager[Session], Session]] = {}

@@ -16,7 +16,10 @@ from providers.stateless import whole
 
 @dataclass(frozen=True, kw_only=True)
 class NodeCopiesArgs:
-    """service: the node. ssh, port: where it answers before the change. size: the nodes that it must see."""
+    """The inputs of the check before a node restarts.
+
+    service: the node. ssh, port: where it answers before the change. size: the nodes that it must see.
+    """
 
     service: str
     ssh: SshInputs
@@ -32,7 +35,10 @@ class NodeCopiesProvider(CopiesCheckProvider):
     ERROR: ClassVar = AerospikeError
 
     def danger(self, props: Mapping[str, Any]) -> str:
-        """A node that is down has no copy to lose, and the change may be its repair."""
+        """Return why restarting the node could lose data; empty if it is safe.
+
+        A node that is down has no copy to lose, and the change may be its repair.
+        """
         name, size = str(props["service"]), whole(props, "size")
         with Nodes([{"node": name, "ssh": props["ssh"]}], whole(props, "port")) as nodes:
             view = nodes.views().get(name)

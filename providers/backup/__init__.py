@@ -1,3 +1,3 @@
-"""What servers need before backups can be taken on them."""
+"""Installs the tools that servers need before backups can be taken on them."""
 
 from providers.backup.tools import BackupTools, BackupToolsArgs, BackupToolsProvider

@@ -53,7 +53,10 @@ class AclSystemArgs:
 
 
 class AclSystemProvider(StatelessProvider):
-    """Every write is idempotent: it uses IDs that the program chose, never ones from an earlier response."""
+    """Manages Consul's ACL system.
+
+    Every write is idempotent: it uses IDs that the program chose, never ones from an earlier response.
+    """
 
     INPUTS: ClassVar = inputs_of(AclSystemArgs)
     COMPARED: ClassVar = all_but(INPUTS, "servers", "timeout_seconds")

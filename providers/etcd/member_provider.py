@@ -85,7 +85,7 @@ class EtcdMemberProvider(StatelessProvider):
 
 
 class EtcdMember(ResourceOf[EtcdMemberArgs], module="etcd", name="EtcdMember"):
-    """Exists when the member votes and every voter of the cluster is healthy."""
+    """A readiness check that passes when the member votes and every voter of the cluster is healthy."""
 
     state: pulumi.Output[str]
     """"Voter"; after a refresh also "Learner", "Leaderless" or "Unreachable"."""

@@ -1,4 +1,4 @@
-"""Docker waits for encrypted filesystems that the server's owner unlocks and mounts, however late.
+"""Makes Docker wait, however long, for encrypted filesystems that the server's owner unlocks and mounts.
 
 On the empty mount point it would start without its swarm and its volumes. The wait is a command, not a
 dependency: systemd has no mount unit without a line in fstab, and does not retry one that has timed out.
@@ -46,7 +46,7 @@ def note_encrypted_disk(server: Session, device: str) -> None:
 
 
 def wait_for_mounts(server: Session, mounts: Sequence[str]) -> None:
-    """From its next start on, Docker waits for these. Raises CommandFailedError.
+    """Make Docker wait for these mounts, from its next start on. Raises CommandFailedError.
 
     containerd waits only if it keeps its data there. It is enabled even where Docker is not, and would hold
     up a unit that unlocks the device late in the boot.

@@ -90,7 +90,10 @@ class ExistingServerProvider(StatelessProvider):
         return CreateResult(str(props["server_id"]), outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The server is contacted only for a new peer, mirror or mount, so that it may be down otherwise."""
+        """Store the new inputs.
+
+        The server is contacted only for a new peer, mirror or mount, so that it may be down otherwise.
+        """
         if (
             set(_news["peers"]) - set(_olds["peers"])
             or changed(_olds.get("mirrors"), _news.get("mirrors"))

@@ -37,7 +37,7 @@ class BirthOffer:
         database: Sequence[str] | None = None,
         accounts: Sequence[Sequence[str]] = (),
     ) -> None:
-        """`scripts` maps file names to paths on this machine."""
+        """Prepare an offer. `scripts` maps file names to paths on this machine."""
         self.permit = permit
         self._scripts = {name: Path(path) for name, path in sorted(scripts.items())}
         self._notes = {

@@ -262,7 +262,10 @@ class _Bootstrap:
         return lines[0] if lines else "has not logged anything yet"
 
     def _track_volume(self, state: VolumeState) -> None:
-        """Only a new maximum size is progress: data that shrinks and grows again is a failed attempt."""
+        """Record the volume's state as progress.
+
+        Only a new maximum size is progress: data that shrinks and grows again is a failed attempt.
+        """
         self._most = max(self._most, state.kilobytes // _STEP_KILOBYTES)
         self._patience.track("volume", replace(state, kilobytes=self._most))
 

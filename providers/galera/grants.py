@@ -102,7 +102,10 @@ def revoking(grants: Grants, has: Grants) -> list[str]:
 
 
 def _parts(privileges: frozenset[str]) -> list[str]:
-    """GRANT OPTION gets its own statement, since ALL PRIVILEGES has to stand alone."""
+    """Return the privilege list of each statement.
+
+    GRANT OPTION gets its own statement, since ALL PRIVILEGES has to stand alone.
+    """
     return [", ".join(sorted(part)) for part in (privileges - {_OPTION}, privileges & {_OPTION}) if part]
 
 

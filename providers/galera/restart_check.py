@@ -15,7 +15,10 @@ from providers.restart_check import CopiesCheckProvider, RestartCheck
 
 @dataclass(frozen=True, kw_only=True)
 class MemberCopiesArgs:
-    """service: the cluster's first service. restarts: false for members with volumes."""
+    """The inputs of the check before members restart.
+
+    service: the cluster's first service. restarts: false for members with volumes.
+    """
 
     service: str
     members: Sequence[MemberVolume]
@@ -29,7 +32,10 @@ class MemberCopiesProvider(CopiesCheckProvider):
     ERROR: ClassVar = GaleraError
 
     def danger(self, props: Mapping[str, Any]) -> str:
-        """Members on one server count once, because a restart of Docker stops them together."""
+        """Return why a restart could lose the data; empty if it is safe.
+
+        Members on one server count once, because a restart of Docker stops them together.
+        """
         runs = zip(props["members"], member_runs(props["members"]), strict=True)
         synced = {
             (member["ssh"]["host"], member["ssh"].get("port"))

@@ -32,7 +32,7 @@ exit 0
 
 
 class RolledMember:
-    """What the restarting members logged during one wait. words: the current one's node and last line."""
+    """What the restarting members logged during one wait. words: the current member's node and last line."""
 
     def __init__(self) -> None:
         self.words = ""

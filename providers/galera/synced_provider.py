@@ -116,7 +116,8 @@ class SyncedMember(Resource, module="galera", name="SyncedMember"):
 
 
 def _triggers_now(props: Mapping[str, Any]) -> list[Any]:
-    """Return the recorded triggers, plus one while the service's spec differs from the one that was checked.
+    """Return the recorded triggers, with an extra trigger while the service's spec differs from the checked
+    spec.
 
     Repairing a service that was changed outside the program restarts its member. The extra trigger repeats
     the readiness check, so that the following members wait for it.

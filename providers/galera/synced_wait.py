@@ -160,7 +160,7 @@ class SyncedWait:
         return self._has_current_system_tables()
 
     def _is_ahead(self, manager: Session) -> bool:
-        """Return whether the only missing members are those that get this member's image after it."""
+        """Return whether the only missing members are waiting for their turn to get this member's image."""
         if self._node_id or self._server is None or self._task is None:
             return False
         cluster = str(self._props["cluster_name"])
@@ -195,7 +195,10 @@ class SyncedWait:
             raise GaleraError(self._failure(f"started {len(self._tasks)} times, and exited each time"))
 
     def _track_work(self, manager: Session) -> None:
-        """Any member's work counts, since this one may wait for it, unless that member keeps restarting."""
+        """Record the members' logged work as progress.
+
+        Any member's work counts, since this one may wait for it, unless that member keeps restarting.
+        """
         for text, member, start in recent_work(manager, str(self._props["cluster_name"])):
             if len({step[2] for step in self._work if step[1] == member}) <= MOST_RESTARTS:
                 self._work.add((text, member, start))

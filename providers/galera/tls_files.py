@@ -49,7 +49,10 @@ _WRITE = (
 
 @dataclass(frozen=True, kw_only=True)
 class TlsFilesArgs:
-    """server_id: a new server has none yet. files: name to content, each replaced atomically; a secret."""
+    """The TLS files for one server.
+
+    server_id: a new server has none yet. files: name to content, each replaced atomically; a secret.
+    """
 
     ssh: SshInputs
     server_id: pulumi.Input[str]

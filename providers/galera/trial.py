@@ -48,7 +48,9 @@ class NotTriedError(GaleraError):
 
 @dataclass(frozen=True, kw_only=True)
 class Verdict:
-    """line: the refused line of the user's option file; 0 if the server does not start even without it.
+    """The result of validating a configuration.
+
+    line: the refused line of the user's option file; 0 if the server does not start even without it.
 
     words: the server's messages, also for an accepted configuration. release: the versions in the image.
     """

@@ -71,7 +71,10 @@ class TriedConfigurationProvider(StatelessProvider):
 
 
 class TriedConfiguration(ResourceOf[TriedConfigurationArgs], module="galera", name="TriedConfiguration"):
-    """Every resource that starts or restarts a member must depend on this validation."""
+    """Validates the members' configuration.
+
+    Every resource that starts or restarts a member must depend on it.
+    """
 
     writer: pulumi.Output[str | None]
     """The member that was the writer during the validation; None if there was none yet."""
@@ -152,13 +155,13 @@ def _removal_hint(verdict: Verdict, members: Sequence[MemberRun]) -> str:
 
 
 def _all_runs(run: MemberRun, props: Mapping[str, Any]) -> list[MemberRun]:
-    """Return what all members run, given the one that has already been queried."""
+    """Return what each member runs, reusing the result of the member that has already been queried."""
     others = [member for member in props["members"] if member["member"] != run.member]
     return [run, *member_runs(others)]
 
 
 def _verdict(props: Mapping[str, Any]) -> tuple[Verdict, MemberRun]:
-    """Return the result from the first server that gives one, and what the member on that server runs."""
+    """Return the first result that a server gives, and what the member on that server runs."""
     reasons: list[str] = []
     for member in props["members"]:
         try:

@@ -69,7 +69,10 @@ _TO_RESET = "to_reset"
 
 
 class Grant(TypedDict):
-    """privileges: such as ["SELECT", "INSERT"] or ["ALL PRIVILEGES"]. on: "app.*", "app.orders" or "*.*"."""
+    """Privileges on one object.
+
+    privileges: such as ["SELECT", "INSERT"] or ["ALL PRIVILEGES"]. on: "app.*", "app.orders" or "*.*".
+    """
 
     privileges: list[str]
     on: str
@@ -244,7 +247,11 @@ def _grant_lines(connection: "SqlConnection", user: str, host: str) -> list[str]
 
 
 def _grants(connection: "SqlConnection", user: str, host: str) -> dict[str, frozenset[str]]:
-    """On a read-only cluster, a mark stands for READ_ONLY ADMIN, and ALL is spelled out as it is for root."""
+    """Return an account's privileges by object.
+
+    On a read-only cluster, a marker replaces READ_ONLY ADMIN and ALL is spelled out as for root; both are
+    translated back.
+    """
     lines = _grant_lines(connection, user, host)
     found = shown(lines)
     if is_demoted(lines):

@@ -21,7 +21,10 @@ CONNECT_SECONDS, LEAVER_SECONDS, INSTALL_SECONDS = 60.0, 10.0, 1800.0
 
 
 class VirtualIpServer(TypedDict):
-    """script: installs and configures its keepalived. server_id: a new one means an empty server."""
+    """One server that can hold the virtual IP.
+
+    script: installs and configures its keepalived. server_id: a new one means an empty server.
+    """
 
     name: str
     ssh: SshInputs
@@ -32,7 +35,10 @@ class VirtualIpServer(TypedDict):
 
 @dataclass(frozen=True, kw_only=True)
 class VirtualIpArgs:
-    """port: of the load balancers, at which every server has to reach the address."""
+    """The virtual IP's inputs.
+
+    port: the load balancers' port, at which every server has to reach the address.
+    """
 
     address: str
     port: int
@@ -56,14 +62,17 @@ class VirtualIpProvider(StatelessProvider):
         return CreateResult("virtual-ip", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Departing servers release the address first, or they would hold it together with the next."""
+        """Configure keepalived on the new set of servers.
+
+        Departing servers release the address first, or they would hold it together with the next.
+        """
         staying = {(server["name"], server["server_id"]) for server in _news["servers"]}
         _remove(server for server in _olds["servers"] if (server["name"], server["server_id"]) not in staying)
         _set_up(_news)
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """The package stays installed."""
+        """Remove the virtual IP from the servers. The package stays installed."""
         _remove(_props["servers"])
 
 

@@ -1,4 +1,4 @@
-"""The lock for a run of plain Pulumi, which no command of ours surrounds."""
+"""Holds the stack's lock during a run of plain Pulumi, which no `galera-swarm` command has locked."""
 
 import json
 import os
@@ -39,7 +39,7 @@ class PlainRun:
                 session.send(f"version {json.dumps(version)}")
 
     def _end_with(self, parent: int) -> None:
-        """Plugins outlive a Pulumi that is killed."""
+        """Release the lock once the parent process has ended. Plugins outlive a Pulumi that is killed."""
         while os.getppid() == parent:
             time.sleep(0.5)
         self.lock.__exit__()

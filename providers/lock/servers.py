@@ -1,4 +1,4 @@
-"""The servers that a state knows, and the `ssh` command for each."""
+"""Lists the servers in a state, with the `ssh` command for each."""
 
 import shlex
 from collections.abc import Mapping, Sequence

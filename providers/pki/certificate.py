@@ -40,7 +40,10 @@ class CertificateArgs:
 
 
 class CertificateProvider(StatelessProvider):
-    """Every change issues a new key and certificate. A CA renewal with the same key is not a change."""
+    """Issues a certificate.
+
+    Every change issues a new key and certificate. A CA renewal with the same key is not a change.
+    """
 
     REPLACEABLE: ClassVar = True
     INPUTS: ClassVar = inputs_of(CertificateArgs)

@@ -28,7 +28,7 @@ PATIENCE: Mapping[Kind, float] = {Kind.RATE_LIMIT: 600.0, Kind.BROKEN: 120.0, Ki
 
 
 class RawCall(Protocol):
-    """`call` of the SoftLayer package's client."""
+    """The signature of `call` in the SoftLayer package's client."""
 
     def __call__(self, service: str, method: str, *args: Any, **options: Any) -> Any:
         """Make one call; options are id, mask, filter, limit, iter."""

@@ -11,7 +11,7 @@ from providers.stateless import StatelessProvider
 
 
 class CloudProvider(StatelessProvider):
-    """Stateless except for the config's `cloud` object."""
+    """A provider that calls the cloud. It is stateless except for the config's `cloud` object."""
 
     #: What messages call the object, with inputs in braces.
     SUBJECT = ""

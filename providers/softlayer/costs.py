@@ -1,4 +1,4 @@
-"""What each server of a stack costs now, and what it would cost after a run.
+"""Calculates what each server of a stack costs now, and what it would cost after a run.
 
 The source is the account, not the state, because a guest from an interrupted run is adopted and not bought
 again. A running guest's price comes from its billing item, and a new one's from verifying its order. A resize
@@ -122,7 +122,7 @@ def _cost(
 
 
 def _shapes(guest: Mapping[str, Any], wanted: GuestInputs) -> tuple[GuestInputs, GuestInputs]:
-    """Return the guest as it will be and as it is, as if both were ordered today."""
+    """Return the guest after and before the run, as if both were ordered today."""
     real = observe(guest, wanted)
     new = dataclasses.replace(wanted, os_code=_ANY_SYSTEM, image_id=None)
     speed = min(wanted.nic_speed, max_speed(guest) or wanted.nic_speed)
@@ -156,7 +156,7 @@ def _live(
 
 
 def total(prices: Iterable[Price | str]) -> Price:
-    """Return the sum of what is known."""
+    """Return the sum of the known prices."""
     return reduce(add, (price for price in prices if isinstance(price, Price)), NOTHING)
 
 

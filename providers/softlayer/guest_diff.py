@@ -1,4 +1,4 @@
-"""What a changed declaration requires for an existing guest: nothing, an update, or a replacement.
+"""Decides what a changed declaration requires for an existing guest: nothing, an update, or a replacement.
 
 An unknown value alone never causes a replacement, so that a preview does not announce the loss of a server
 without knowing.

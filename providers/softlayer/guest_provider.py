@@ -130,7 +130,7 @@ class VirtualGuestProvider(CloudProvider):
         return ReadResult(id_, {**inputs, **_outputs(guest, declared, _order_id(props))}, dict(inputs))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Change in place what differs from the guest as it is."""
+        """Change the guest in place where it differs from the inputs."""
         wanted = GuestInputs.from_props(_news)
         api = self.connect(_news, wanted.subject)
         effects, _ = compare(_olds, _news)

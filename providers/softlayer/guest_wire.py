@@ -179,7 +179,7 @@ def _disks(guest: Mapping[str, Any], declared: GuestInputs) -> tuple[int, ...]:
 
 
 def _nic_speed(guest: Mapping[str, Any], declared: GuestInputs) -> int:
-    """Return the current speed. If only one interface differs from the declaration, that one's."""
+    """Return the current speed. If only one interface differs from the declaration, return its speed."""
     parts = ["primaryBackendNetworkComponent"] + (
         [] if declared.private_only else ["primaryNetworkComponent"]
     )

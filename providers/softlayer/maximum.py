@@ -1,4 +1,4 @@
-"""Whether a run stays within the stack's maximum monthly cost.
+"""Checks that a run stays within the stack's maximum monthly cost.
 
 | The run | All prices are known | A price is unknown |
 | --- | --- | --- |

@@ -56,7 +56,7 @@ class _InUseError(Exception):
 
 
 class PlacementGroupProvider(CloudProvider):
-    """Stateless except for the config's `cloud` object."""
+    """Manages a placement group. It is stateless except for the config's `cloud` object."""
 
     INPUTS: ClassVar = inputs_of(PlacementGroupArgs)
     IDENTITY: ClassVar = ("datacenter", "vlan_id")

@@ -1,5 +1,4 @@
-"""What a guest costs: a running one from its billing item, a new one from Product_Order::verifyOrder, which
-prices an order without placing it.
+"""Prices a guest: a running one from its billing item, a new one with Product_Order::verifyOrder.
 
 Fees are decimal text on the wire (".02") and stay decimal here. A month of an hourly guest counts as 730
 hours, as in IBM's own examples (ibm-cloud-docs/power-iaas, pricing.md).

@@ -1,7 +1,7 @@
 """Waiting for the cloud: until a guest is ready, idle, or gone. Polls are short at first and grow to 10 s.
 
 Ready means what every later step needs: provisioned, no transaction running, and its addresses known. (The
-client's own `wait_for_ready` looks at neither power nor addresses.)
+client's own `wait_for_ready` checks neither power nor addresses.)
 """
 
 from __future__ import annotations

@@ -35,7 +35,10 @@ _LAYOUT = struct.Struct("=3d")
 
 @dataclass
 class _Pace:
-    """`due` is when the last granted request would go out at an even pace; times are monotonic."""
+    """The state of the rate limit.
+
+    `due` is when the last granted request would go out at an even pace; times are monotonic.
+    """
 
     per_second: float
     due: float = float("-inf")

@@ -87,7 +87,7 @@ class SecurityGroupArgs:
 
 
 class SecurityGroupProvider(CloudProvider):
-    """Stateless except for the config's `cloud` object."""
+    """Manages a security group. It is stateless except for the config's `cloud` object."""
 
     INPUTS: ClassVar = inputs_of(SecurityGroupArgs)
     COMPARED: ClassVar = INPUTS

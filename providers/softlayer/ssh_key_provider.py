@@ -1,4 +1,4 @@
-"""A registered SSH key: found by its text, adopted if it is ours, and otherwise registered once.
+"""Manages a registered SSH key, which is found by its text, adopted if it is ours, and otherwise registered.
 
 The API refuses a duplicate key in an account, so the text is the identity. Label and notes change in place.
 """
@@ -97,7 +97,7 @@ def _public_key_problem(value: str) -> str | None:
 
 
 class SshKeyProvider(CloudProvider):
-    """Stateless except for the config's `cloud` object."""
+    """Manages an SSH key. It is stateless except for the config's `cloud` object."""
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
         """Refuse anything but a public key. Makes no API call."""

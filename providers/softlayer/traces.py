@@ -36,7 +36,7 @@ class Names:
 
 @dataclass(frozen=True, kw_only=True)
 class Traces:
-    """What the account holds of a stack.
+    """The objects in the account that belong to a stack.
 
     marked: live guests with the ownership tag. unborn: matching guests that are too new to show it. orders:
     matching orders without a visible guest.

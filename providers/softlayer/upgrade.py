@@ -29,7 +29,7 @@ APPEAR_SECONDS = 600.0
 
 
 def needed(guest: Mapping[str, Any], wanted: GuestInputs, fields: Collection[str]) -> dict[str, Any]:
-    """Return what to order to get from the real size to the wanted one: option to value, in catalogue units.
+    """Return the upgrade from the real size to the wanted size, as values by option in the catalogue's units.
 
     Only `fields` are compared, so that money is spent on what the plan announced, never on drift.
     """

@@ -1,4 +1,4 @@
-"""Whether the Docker provider's own SSH connections can work with a server's login."""
+"""Checks that the Docker provider's own SSH connections can work with a server's login."""
 
 import shutil
 from collections.abc import Mapping
@@ -15,7 +15,7 @@ _SECONDS = 3.0
 
 
 def greeting_problem(ssh: Mapping[str, Any]) -> str:
-    """The cause and the fix, if the login prints text and Pulumi runs without our `ssh` on its PATH."""
+    """Return the cause and fix if the login prints text and Pulumi runs without our `ssh` on its PATH."""
     if Path(shutil.which("ssh") or "").parts[-len(_WRAPPER) :] == _WRAPPER:
         return ""
     with suppress(SshError):  # the steps that need the server report that

@@ -151,6 +151,9 @@ class Login:
 
 
 def identity_option(file: str, root: Path | None) -> str:
-    """OpenSSH takes `~` from the user database, and Python from HOME."""
+    """Return OpenSSH's option for a key file.
+
+    OpenSSH takes `~` from the user database, and Python from HOME.
+    """
     path = str(root / Path(file).expanduser()) if root else re.sub("^~/", "${HOME}/", file)
     return 'IdentityFile="{}"'.format(path.replace("%", "%%"))

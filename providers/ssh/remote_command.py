@@ -31,7 +31,7 @@ _CHUNK = 65536
 
 
 def command_line(command: str, *, sudo: bool = False, marks: bool = True, umask: bool = True) -> str:
-    """The line for any login shell that runs `command` in bash.
+    """Return the line for any login shell that runs `command` in bash.
 
     sudo: as root, failing instead of asking for a password. marks: false for a reader that cannot drop them.
     umask: false to keep the login's, instead of 022.
@@ -48,7 +48,7 @@ def _escaped(text: bytes) -> str:
 def through_openssh(
     ssh: Sequence[str], command: str, *, sudo: bool = False, umask: bool = True, terminal: bool = False
 ) -> list[str]:
-    """A local command line with the streams and exit status of `command`.
+    """Return a local command line with the streams and exit status of `command`.
 
     ssh: an `ssh` command line without a remote command. Like `ssh`, it exits with 255 if `command` never ran.
     """
@@ -57,7 +57,7 @@ def through_openssh(
 
 
 def not_run(reason: str) -> str:
-    """The cause and the fix for a login that ended before the mark."""
+    """Return the cause and the fix for a login that ended before the mark."""
     return (
         f"the login ended without running the command ({reason});"
         f" it needs bash, and passwordless sudo unless it is root; {START_UP_ADVICE}"
@@ -65,7 +65,10 @@ def not_run(reason: str) -> str:
 
 
 class _Output(threading.Thread):
-    """Copies a stream of `ssh` from its mark on. before: what has preceded the mark."""
+    """Copies a stream of `ssh`, starting after the mark that precedes the command's output.
+
+    before: the earlier text.
+    """
 
     def __init__(self, source: int, mark: bytes, sink: int, on_mark: Callable[[], None]) -> None:
         super().__init__(daemon=True)
@@ -157,7 +160,7 @@ def _relay(words: Sequence[str], *, terminal: bool) -> int:
 
 
 def main(given: str, *words: str) -> int:
-    """The program of `through_openssh`."""
+    """Run the command line that `through_openssh` has built, and return its exit status."""
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
     options = given.split(",")

@@ -166,7 +166,7 @@ class Session:
         return self._start(command, _START_SECONDS)[0]
 
     def greeting(self) -> str:
-        """What the login prints on stdout before a command. Raises SshError."""
+        """Return what the login prints on stdout before a command. Raises SshError."""
         channel, text = self.without_sudo()._start("true", _START_SECONDS, has_input=False)
         channel.close()
         return text.decode(errors="replace")
@@ -174,7 +174,7 @@ class Session:
     def _start(
         self, command: str, seconds: float, *, has_input: bool = True
     ) -> tuple["paramiko.Channel", bytes]:
-        """The channel of a command that has begun, and what the login has printed before."""
+        """Return the channel of a command that has begun, and what the login has printed before."""
         from paramiko import SSHException
 
         with ExitStack() as on_failure:

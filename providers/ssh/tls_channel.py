@@ -93,7 +93,7 @@ class TlsChannel(io.RawIOBase):
         self._channel.settimeout(seconds)
 
     def close(self) -> None:
-        """Also closes the channel."""
+        """Close the TLS connection and its channel."""
         if not self.closed:
             self._channel.close()
         super().close()

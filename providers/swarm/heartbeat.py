@@ -1,4 +1,4 @@
-"""How long the swarm waits for an unreachable node before it stops that node's tasks.
+"""Sets how long the swarm waits for an unreachable node before it stops that node's tasks.
 
 A node is down after three missed heartbeats, which is at least two periods after its link failed. A leader
 that is cut off keeps leading for up to 20 s (two Raft election timeouts). With Docker's period of 5 s it

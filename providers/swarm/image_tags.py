@@ -76,7 +76,7 @@ def is_missing(address: str, name: str, tag: str, patience_seconds: float = PATI
 
 
 class _NoRedirects(urllib.request.HTTPRedirectHandler):
-    """Only the registry's own response counts."""
+    """Follows no redirects, since only the registry's own response counts."""
 
     def redirect_request(self, *_: Any, **__: Any) -> None:
         return None

@@ -78,7 +78,7 @@ class SwarmInitProvider(StatelessProvider):
         return CreateResult(str(outs["swarm_id"]), outs=outs)
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The first server may have been replaced; if so, it joins the other managers' swarm."""
+        """Store the new inputs. If the first server was replaced, join it to the other managers' swarm."""
         outs = self.taken_over(_olds, _news)
         given = answers([_news["ssh"], *_others(_news)], _name(_news))
         if given[0] == _id:

@@ -68,7 +68,10 @@ class SwarmNodeArgs:
 
 
 class SwarmNodeProvider(StatelessProvider):
-    """When a server is replaced, its node leaves the swarm before the server is deleted."""
+    """Manages a swarm node.
+
+    When a server is replaced, its node leaves the swarm before the server is deleted.
+    """
 
     INPUTS: ClassVar = inputs_of(SwarmNodeArgs)
     IDENTITY: ClassVar = ("server_id", "advertise_address")

@@ -1,4 +1,4 @@
-"""An unreachable server may be alive: how long to wait for one that must leave, and the override."""
+"""How long to wait for an unreachable server that must leave, since it may be alive, and the override."""
 
 import os
 import sys

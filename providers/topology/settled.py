@@ -58,7 +58,9 @@ class TopologySettledProvider(StatelessProvider):
 
 
 class TopologySettled(Resource, module="topology", name="TopologySettled"):
-    """Depends on every service with a quorum, so it is updated only after all of them.
+    """Records the topology.
+
+    It depends on every service with a quorum, so it is updated only after all of them.
 
     Its `record` is a stack output. The next deployment reads it through a stack reference to itself, and
     passes it as `TopologyGuardArgs.settled`.
