@@ -20,7 +20,9 @@ probe() {{
 
 @dataclass(frozen=True, kw_only=True)
 class Probe:
-    """role: writer, reader or a member's name. server: that has the address; empty for the virtual IP.
+    """A test of one address.
+
+    role: writer, reader or a member's name. server: the one with the address; empty for the virtual IP.
 
     source: the server that connects. problem: empty once a member has answered.
     """

@@ -28,7 +28,7 @@ def _blocks(stack: DeployedStack, findings: Sequence[Finding]) -> list[Block]:
         heading = [f"No database is known to accept writes: {exc.problem}."]
         return verdict(stack.name, heading, _counted(problems), warnings, otherwise="up")
     found = assess(report)
-    # What follows `doctor` is the repair, and then a look at its result.
+    # What follows `doctor` is the repair, and then a check of its result.
     causes = [
         replace(problem, command="status") if problem.command == "doctor" else problem
         for problem in found.problems
@@ -38,7 +38,7 @@ def _blocks(stack: DeployedStack, findings: Sequence[Finding]) -> list[Block]:
 
 
 def _counted(problems: Sequence[Finding]) -> list[Problem]:
-    """They are listed above, with their fixes."""
+    """Summarise the failed checks as one problem. They were already printed with their fixes."""
     checks = ", ".join(dict.fromkeys(problem.check for problem in problems))
     servers = ", ".join(dict.fromkeys(problem.server for problem in problems))
     cause = f"Checks fail on {servers}: {checks}. Apply the fixes above."

@@ -35,7 +35,7 @@ def missing(report: Report) -> list[str]:
 
 
 def _foreign_repository(report: Report) -> str:
-    """Asks an agent, since its health is silent on a new repository, and still describes the previous one.
+    """Ask an agent whether the repository is foreign. Its health would still describe the previous one.
 
     A repository that cannot be read may not have been created yet; `status` reports it once that lasts.
     """

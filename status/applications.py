@@ -12,7 +12,7 @@ _SHOWN = 5
 
 
 def application_warnings(now: StackNow) -> Iterator[str]:
-    """One paragraph for each changed global variable, and for each definer whose objects fail."""
+    """Yield a paragraph for each changed global variable, and for each definer whose objects fail."""
     members: dict[Changed, list[str]] = defaultdict(list)
     for member in now.members:
         for changed in member.inventory.changed_variables if member.inventory else ():

@@ -136,7 +136,10 @@ def _warnings(rows: Sequence[AgentNow]) -> list[str]:
 
 
 def _awaits_takeover(rows: Sequence[AgentNow]) -> bool:
-    """Only the agent that archives the log reports on it."""
+    """Return whether the only fault is that no agent reports on the log.
+
+    Only the agent that archives the log reports on it.
+    """
     failing = [health for health in summary(rows) if health.state in ("late", "failed")]
     reported = [health for row in rows for health in row.health]
     return [(health.what, health in reported) for health in failing] == [("log", False)]

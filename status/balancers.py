@@ -103,7 +103,10 @@ def read_statistics(hostname: str, text: str) -> BalancerNow:
 
 
 def _serving(rows: list[dict[str, str]], proxy: str) -> list[dict[str, str]]:
-    """Backup servers, the readers in other datacenters, get clients only while no other server is up."""
+    """Return the servers to which a proxy sends clients.
+
+    Backup servers, the readers in other datacenters, get clients only while no other server is up.
+    """
     servers = [row for row in rows if row["pxname"] == proxy and row["svname"] not in ("FRONTEND", "BACKEND")]
     up = [row for row in servers if row["status"].startswith("UP")]
     return [row for row in up if row.get("bck") != "1"] or up

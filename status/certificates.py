@@ -1,4 +1,4 @@
-"""When the certificates of the stack's services expire.
+"""Shows when the certificates of the stack's services expire.
 
 Each service is asked for the certificate that it presents, since one that was not restarted may still use an
 older one than the state records. Client and CA certificates come from the stack's outputs.

@@ -1,4 +1,4 @@
-"""What the service `cluster-checks` reports: whether writes commit, and when rows were last equal."""
+"""Shows the report of the service `cluster-checks`: whether writes commit, and when rows were last equal."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, replace
@@ -39,14 +39,17 @@ def ask_checks(session: Session, service: str) -> Report | None:
 
 
 def newest(reports: Sequence[Report | None]) -> Report:
-    """A server that has lost the swarm may still run an agent that was replaced."""
+    """Return the newest report, preferably one that reached a member.
+
+    A server that has lost the swarm may still run an agent that was replaced.
+    """
     return min(
         filter(None, reports), key=lambda report: (bool(report.blind), -report.time), default=NOT_RUNNING
     )
 
 
 def findings(report: Report) -> Findings:
-    """Return its comparisons, in the form in which members report theirs."""
+    """Return the report's comparisons, in the form in which members report theirs."""
     differences = {**report.schemas.differences, **report.rows.differences}
     return Findings(
         compared_at=int(report.schemas.time) or None,

@@ -23,7 +23,7 @@ _OWN_REASONS = (DISK_FULL, "image-too-old", "no-certificates", "volume-in-use", 
 
 @dataclass(frozen=True, kw_only=True)
 class Failures:
-    """servers: those that run nothing, as far as is known. has_lost_quorum: the cluster, through them.
+    """The failed servers, which run nothing as far as is known, and whether they cost the cluster its quorum.
 
     members, services: those that fail for a reason of their own; each service with its sentence.
     displaced: the services that lack containers because of the servers.

@@ -1,4 +1,4 @@
-"""What the servers of a stack cost, by the account's own billing items."""
+"""Shows what the servers of a stack cost, from the account's billing items."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""What can be wrong although all members are Synced, with the fix. No I/O."""
+"""Finds the faults that a stack can have although all members are Synced, each with its fix. No I/O."""
 
 from collections import defaultdict
 from collections.abc import Iterator

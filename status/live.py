@@ -275,7 +275,10 @@ def _reason(answer: Answer) -> Report | None:
 
 
 def _failure(answer: Answer, seen: Survey) -> Report | None:
-    """On a full disk Docker may neither create nor enter the container in which the member would say so."""
+    """Return why a member could not be queried, if known.
+
+    On a full disk Docker may neither create nor enter the container in which the member would say so.
+    """
     if full := exhausted(seen, "data", "system"):
         return Report(code=DISK_FULL, text=f"On its server, {full}")
     return Report(code="query-failed", text=answer.failure) if answer.state == "unknown" else None

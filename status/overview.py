@@ -68,7 +68,10 @@ def _warnings(stack: str, warnings: Sequence[str]) -> Block:
 
 
 def _service_rows(report: Report, rest: Report) -> Iterator[_Row]:
-    """A service is degraded if it suffers only from a failed server, which the verdict names."""
+    """Yield a row for each service.
+
+    A service is degraded if it suffers only from a failed server, which the verdict names.
+    """
     now = report.now
     for view, rows, remaining in zip(VIEWS, now.shown, rest.now.shown, strict=False):
         if not rows:

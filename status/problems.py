@@ -32,7 +32,9 @@ EVERYTHING = "status --all"
 
 @dataclass(frozen=True)
 class Problem:
-    """details: lines with its consequences and the advice. command: the next one, without `galera-swarm`.
+    """One cause.
+
+    details: lines with its consequences and the advice. command: what to run next, without `galera-swarm`.
 
     evidence: lines that are shown only if there is room.
     """
@@ -45,7 +47,9 @@ class Problem:
 
 @dataclass(frozen=True)
 class Assessment:
-    """problems: the gravest first; none if the stack is healthy. warnings: paragraphs.
+    """The stack's problems and warnings.
+
+    problems: the gravest first; none if the stack is healthy. warnings: paragraphs.
 
     rest: the report without the consequences. servers: those that a problem names.
     """

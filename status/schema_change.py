@@ -7,7 +7,7 @@ from services.agent_common.masking import printable
 
 @dataclass(frozen=True, kw_only=True)
 class SchemaChange:
-    """statement: its start, up to the first string, which could be a password."""
+    """A running DDL statement. statement: its start, up to the first string, which could be a password."""
 
     member: str
     seconds: int

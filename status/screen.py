@@ -1,4 +1,4 @@
-"""Every row of the status, as a pipe and `status --all` get it."""
+"""Renders every row of the status, for a pipe and for `status --all`."""
 
 from collections.abc import Iterator, Mapping, Sequence
 

@@ -1,4 +1,4 @@
-"""Whether the WordPress site answers on each server right now."""
+"""Checks whether the WordPress site answers on each server."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -28,7 +28,7 @@ def state(report: Report, *, is_stale: bool = False) -> list[Part]:
 
 
 def writes(now: StackNow) -> Text:
-    """Return whether the database accepts writes. It says so only on the evidence of a member."""
+    """Return whether the database accepts writes. Only a member's answer counts as evidence that it does."""
     if not now.serving:
         unknown = sum(member.state in _UNREAD for member in now.members)
         if unknown == len(now.members):
