@@ -13,7 +13,7 @@ from settings.stored import namespaces_in
 
 
 def volatile_data(stack: DeployedStack, outputs: Outputs) -> list[Volatile]:
-    """What `judge_restart` has to protect in a deployed stack. Raises ToolError."""
+    """Return the data in a deployed stack that `judge_restart` has to protect. Raises ToolError."""
     found = [*_memory_namespaces(stack, outputs)]
     if any(
         environment.get("GALERA_STORAGE") == "ephemeral"
@@ -24,7 +24,10 @@ def volatile_data(stack: DeployedStack, outputs: Outputs) -> list[Volatile]:
 
 
 def _memory_namespaces(stack: DeployedStack, outputs: Outputs) -> Iterator[Volatile]:
-    """Each node's file counts, since they differ after an interrupted change."""
+    """Yield Aerospike's in-memory namespaces.
+
+    Each node's file counts, since they differ after an interrupted change.
+    """
     servers = {
         f"{node['node']}-conf": node["server"] for node in outputs.get("aerospike", {}).get("nodes", ())
     }

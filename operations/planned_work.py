@@ -150,5 +150,8 @@ class _Lease:
 
 
 def _write_metric(server: Session, until: int) -> None:
-    """On a full disk the silence is still worth having, so a failure is not an error."""
+    """Write the metric that marks planned work.
+
+    On a full disk the silence is still worth having, so a failure is not an error.
+    """
     server.run(_METRIC.format(volume=_VOLUME, until=until), timeout_seconds=15.0)

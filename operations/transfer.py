@@ -1,4 +1,4 @@
-"""Files to and from a server, in pieces over one SSH session: nothing is held in memory as a whole."""
+"""Transfers files to and from a server in pieces over one SSH session, so that none has to fit in memory."""
 
 import base64
 import hashlib

@@ -1,4 +1,4 @@
-"""Has the newest writes archived, and reads back from the repository whether they have arrived.
+"""Asks the agents to archive the newest writes, and reads the repository to confirm that they have arrived.
 
 An agent's answer would not prove it: another agent may be the one that archives, or none at all.
 """

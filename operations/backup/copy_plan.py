@@ -1,4 +1,4 @@
-"""What `backup-copy` copies, and what it removes from the copy. No I/O.
+"""Plans what `backup-copy` copies, and what it removes from the copy. No I/O.
 
 Whoever controls a server can add snapshots with any tags to the first repository, so that retention would
 prefer them to real ones. Therefore the copy takes no backup that claims to be older than the last copy, or
@@ -63,7 +63,7 @@ def is_foreign(source: Sequence[Snapshot], copy: Sequence[Snapshot], cluster: st
 def to_copy(
     source: Sequence[Snapshot], copy: Sequence[Snapshot], cluster: str, keep: Keep, now: int
 ) -> tuple[list[str], list[str]]:
-    """Return the IDs of what is new and not expired yet, and of what is refused for its date."""
+    """Return the IDs of the snapshots to copy (new and not expired), and of those refused for their date."""
     receipts = [
         int(_tags(snapshot)[RECEIPT])
         for snapshot in copy

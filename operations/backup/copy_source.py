@@ -1,4 +1,4 @@
-"""How restic on this machine reads the stack's repository. Secrets are files in a private directory."""
+"""Lets restic on this machine read the stack's repository. Secrets are files in a private directory."""
 
 import select
 import shlex

@@ -1,4 +1,4 @@
-"""DDL statements in the archived binary log (services/backup/backup_agent/search.py)."""
+"""Searches the archived binary log for DDL statements (services/backup/backup_agent/search.py)."""
 
 import json
 from collections.abc import Callable, Sequence
@@ -17,7 +17,10 @@ _WIDTHS = {"TIME (UTC)": 19, "GTID": 18, "JUST BEFORE (--to)": 19, "DATABASE": 1
 
 @dataclass(frozen=True, kw_only=True)
 class Found:
-    """before: the `--to` that restores up to just before it; None if no backup leads there."""
+    """A DDL statement in the archive.
+
+    before: the `--to` that restores up to just before it; None if no backup leads there.
+    """
 
     time: datetime
     gtid: str

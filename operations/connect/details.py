@@ -12,7 +12,9 @@ _USER = "pulumi-python:dynamic/galera:DatabaseUser"
 
 @dataclass(frozen=True, kw_only=True)
 class Details:
-    """endpoints: host and port, in the order in which to try them. database: empty for none.
+    """The connection settings for an application.
+
+    endpoints: host and port, in the order in which to try them. database: empty for none.
 
     ca_file: where the application keeps the CA certificate; empty without TLS, or to trust the system's CAs.
     """

@@ -107,7 +107,10 @@ class Comparison:
         return on_each(sessions, lambda _, session: checksums.definitions(session.control))
 
     def _is_readable(self, name: str, defined: Observation, tables: Mapping[str, Table]) -> bool:
-        """Rows are compared only between tables of one definition. Settles the others."""
+        """Return whether a table's rows can be compared, which needs one definition on all members.
+
+        For any other table, record the verdict.
+        """
         item, readings = Item("rows", name), set(defined.readings.values())
         if readings == {ABSENT} or Item("table", name) in self.verdict.different:
             self.verdict.undecided.pop(item, None)

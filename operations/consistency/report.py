@@ -1,4 +1,4 @@
-"""The result of `galera-swarm check-consistency` in words."""
+"""Formats the result of `galera-swarm check-consistency`."""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -1,4 +1,4 @@
-"""`pulumi new` with the path of a used checkout copies everything in it, including secrets and state."""
+"""Guards against `pulumi new` with the path of a used checkout, which also copies its secrets and state."""
 
 import re
 from pathlib import Path

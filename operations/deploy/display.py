@@ -66,7 +66,7 @@ def failure(verb: str, stack: str, events: RunEvents) -> str:
 
 
 class Display:
-    """Prints what `events` make of each line. Thread-safe."""
+    """Prints the message that `events` derives from each line of Pulumi's output. Thread-safe."""
 
     def __init__(self, events: RunEvents) -> None:
         self._events = events

@@ -62,7 +62,7 @@ class RunEvents:
     _announced: set[str] = field(default_factory=set)
 
     def read(self, line: str) -> str | None:
-        """Take one line of Pulumi's output; returns a line for the user if it is worth one."""
+        """Process one line of Pulumi's output. Return a line for the user, if it should be shown."""
         try:
             event = json.loads(line)
         except json.JSONDecodeError:

@@ -1,4 +1,4 @@
-"""Whether a local state is up to date with the copy on the servers, newer, or outdated.
+"""Decides whether a local state is up to date with the copy on the servers, newer, or outdated.
 
 Each copy has a `Version`, with the fingerprint of its state. A state in a directory keeps a list of the
 fingerprints that it has had, and is up to date if the servers' is among them: it may have moved on since,
@@ -88,7 +88,7 @@ def newest(versions: Iterable[Version | None]) -> Version | None:
 
 
 def after(version: Version | None) -> int:
-    """Return `at` of the next version, whatever this workstation's clock says."""
+    """Return the time (`at`) of the next version, which is later even if this machine's clock is behind."""
     return max(time.time_ns() // 10**6, version.at + 1 if version else 0)
 
 

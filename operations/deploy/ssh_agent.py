@@ -20,7 +20,9 @@ _START_SECONDS = 10
 
 @contextmanager
 def unlocked_keys(stack: str) -> Iterator[None]:
-    """Inside the block the environment names an agent with the stack's encrypted keys. Raises ToolError.
+    """Provide an SSH agent with the stack's encrypted keys for the block, through the environment.
+
+    Raises ToolError.
 
     Nothing happens where the user has an agent, or cannot be prompted: the login then reports what is
     missing.

@@ -57,7 +57,10 @@ def _examine(settings: Settings) -> tuple[list[str], Survey]:
 
 
 def _diagnose_existing(deployed: DeployedStack, sessions: Mapping[str, Session]) -> list[Finding]:
-    """Before the first `up` there is no session, and the stack may not exist."""
+    """Diagnose the existing servers that are deployed.
+
+    Before the first `up` there is no session, and the stack may not exist.
+    """
     is_deployed = sessions and "access" in deployed.all_outputs()
     return diagnose(deployed.outputs() if is_deployed else {}, sessions)
 

@@ -39,7 +39,10 @@ def diagnose(outputs: Outputs, sessions: Mapping[str, Session]) -> list[Finding]
 
 
 def _findings(diagnosis: Diagnosis) -> Iterator[Finding]:
-    """`status` names a missing leader and differing clocks once for the stack, and `doctor` by server."""
+    """Yield the diagnosis as findings.
+
+    `status` names a missing leader and differing clocks once for the stack, and `doctor` by server.
+    """
     for fault in diagnosis.findings():
         yield Finding(fault.server, fault.topic, printable(fault.problem), fault.fix, fault.is_warning)
     for name, seen in diagnosis.surveys.items():

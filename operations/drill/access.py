@@ -1,4 +1,4 @@
-"""How the drill reaches the database: through SSH, since the workstation may have no route to it."""
+"""Connects the drill to the database through SSH, since the workstation may have no route to it."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager

@@ -1,4 +1,4 @@
-"""Which steps suit a stack, and their targets from docs/explanation/guarantees.md."""
+"""Chooses the steps that suit a stack, with their targets from docs/explanation/guarantees.md."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -12,7 +12,9 @@ PASSED, SLOW, SKIPPED, INCOMPLETE, FAILED = "passed", "slow", "skipped", "incomp
 
 @dataclass(frozen=True, kw_only=True)
 class Outcome:
-    """One step. rows: the acknowledged ones that were looked for. lost: those that any member lacks.
+    """The outcome of one step.
+
+    rows: the acknowledged rows that were checked. lost: those that any member lacks.
 
     A figure is None if it was not measured.
     """

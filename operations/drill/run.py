@@ -23,7 +23,7 @@ PREFIX = "galera_swarm_drill_"
 
 
 class Signals:
-    """While it is entered, Ctrl-C, SIGTERM and SIGHUP interrupt only what is `interruptible`, once each."""
+    """Within this context, Ctrl-C, SIGTERM and SIGHUP interrupt only `interruptible` blocks, once each."""
 
     def __init__(self) -> None:
         self._is_pending = self._is_armed = False

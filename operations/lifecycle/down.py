@@ -129,7 +129,10 @@ def _refuse_to_forget(name: str, resources: Resources) -> None:
 
 
 def refuse_other_providers(name: str, resources: Resources) -> None:
-    """`down` cannot keep the data if the user's program also created the servers or their disks."""
+    """Refuse if the state has resources of other providers.
+
+    `down` cannot keep the data if the user's program also created the servers or their disks.
+    """
     packages = {resource["type"].partition(":")[0] for resource in resources if resource.get("custom")}
     if others := sorted(packages - {"pulumi", "pulumi-python", "docker", "command"}):
         message = (

@@ -1,4 +1,4 @@
-"""What surrounds every command that changes a stack: the lock, the check of the state, and its copy."""
+"""Wraps every command that changes a stack: takes the lock, checks the state, and stores its copy."""
 
 import json
 import os
@@ -142,14 +142,20 @@ def _finish(stack: EngineStack, held: Locked, purpose: str, *, succeeded: bool) 
 
 
 def _holds_a_personal_key(state: LocalState) -> bool:
-    """Until one complete `up`, a state of an earlier release has the user's key, which no server may get."""
+    """Return whether the state contains a user's private SSH key.
+
+    Until one complete `up`, a state of an earlier release has the user's key, which no server may get.
+    """
     is_existing = any(resource["type"] == EXISTING for resource in state.resources)
     ours = [resource for resource in state.resources if resource["type"].startswith("pulumi-python:dynamic/")]
     return is_existing and bool(re.search(r'"privateKey": \{', json.dumps(ours)))
 
 
 def _refuse_without_access(name: str, lock: ServerLock) -> None:
-    """Lost servers block nothing. Servers that refuse the key may have a newer key, and a newer state."""
+    """Refuse to continue without the lock if a server denies the login.
+
+    Lost servers block nothing. Servers that refuse the key may have a newer key, and a newer state.
+    """
     denied = [session for session in lock.sessions if session.is_denied]
     if denied and not TAKING_ALL_AWAY.items() <= os.environ.items():
         message = f"no server of stack {name} accepts your SSH key ({denied[0].text}); nothing was changed"

@@ -1,4 +1,4 @@
-"""What stays on existing servers after `down`, and the passwords without which it could not be opened."""
+"""Lists the data that stays on existing servers after `down`, and keeps the passwords that open it."""
 
 import json
 import re
@@ -36,9 +36,7 @@ def volumes_of(resources: Resources) -> list[str]:
 
 
 def repository_of(resources: Resources) -> str:
-    """Return SERVER:PATH of a backup repository on an existing server, also while backups are off; else
-    empty.
-    """
+    """Return SERVER:PATH of a backup repository on an existing server, even a disabled one; else empty."""
     root = next((resource for resource in resources if resource.get("type") == "pulumi:pulumi:Stack"), {})
     backup = (root.get("outputs") or {}).get("backup") or {}
     is_kept = backup.get("kind") == "directory" and any(
@@ -48,8 +46,11 @@ def repository_of(resources: Resources) -> str:
 
 
 def can_start_again(resources: Resources) -> bool:
-    """Return whether a later `up` can use kept data: that needs the first member's machine and the same
-    names.
+    """Return whether a later `up` can use the kept data.
+
+    The server of the first member must still be in the stack, and the others must get their former numbers.
+    A record's `order` has the name for each number, and an empty name where a server was removed. A new state
+    cannot restore such a gap.
     """
     servers = [
         resource["outputs"]

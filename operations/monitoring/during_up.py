@@ -14,7 +14,7 @@ from tools.errors import ToolError
 
 
 class _UpFailedError(Exception):
-    """It failed, or was killed."""
+    """The `up` has failed, or was killed."""
 
 
 def main(stack: str) -> None:

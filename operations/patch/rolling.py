@@ -1,4 +1,4 @@
-"""The order of a run: look at all servers, then take one at a time out of service, the writer last.
+"""Patches a stack: inspects all servers, then takes one at a time out of service, the writer last.
 
 A run keeps no state on the workstation. The swarm knows which server is drained, and each server knows what
 it has pending, so a run that was killed is continued by the next.

@@ -1,4 +1,4 @@
-"""One server as `patch` treats it. Each method opens its own session, since the server reboots in between."""
+"""The steps of `patch` on one server. Each opens its own session, since the server reboots in between."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -28,7 +28,9 @@ _BOOT = (
 
 @dataclass(frozen=True, kw_only=True)
 class Updates:
-    """packages: those with a pending update. reboot: why the server needs one; empty if it does not.
+    """A server's pending work.
+
+    packages: those with an update. reboot: why it needs a reboot; empty if it does not.
 
     docker: the release that runs, and the one that will run after the updates.
     """
@@ -39,7 +41,7 @@ class Updates:
 
 
 class Server:
-    """All methods raise SshError or OperationError."""
+    """The steps of `patch` on one server. All methods raise SshError or OperationError."""
 
     def __init__(self, host: Host) -> None:
         self.name, self._host = host.name, host
@@ -51,7 +53,7 @@ class Server:
             yield session
 
     def updates(self, *steps: Step) -> Updates:
-        """Run the steps; what is pending afterwards."""
+        """Run the steps, and return what is still pending."""
         with self.session() as session:
             script = patch_script(self.name, *steps)
             done = session.run("bash -s", stdin=script, timeout_seconds=PACKAGE_SECONDS)
@@ -63,7 +65,9 @@ class Server:
         return Updates(packages=tuple(fields["packages"].split()), reboot=fields["reboot"], docker=docker)
 
     def want_reboot(self) -> None:
-        """Record that this boot is to end, unless an interrupted run has recorded an earlier one."""
+        """Record that the server needs a reboot, unless an interrupted run has already recorded an earlier
+        boot.
+        """
         is_recent = f'[ -n "$(find {_WANTED} -mmin -1440 -size +0 2>/dev/null)" ]'
         self._run(f'{_BOOT}; {is_recent} || echo "$boot" >{_WANTED}', "noting the reboot")
 

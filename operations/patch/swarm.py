@@ -16,7 +16,7 @@ LEADER_SECONDS = 120.0
 
 
 class Swarm:
-    """All methods raise SshError or OperationError."""
+    """The steps of `patch` in the swarm. All methods raise SshError or OperationError."""
 
     def __init__(self, managers: Sequence[Target]) -> None:
         self._managers = managers
@@ -31,7 +31,10 @@ class Swarm:
             ]
 
     def drain(self, server: str) -> None:
-        """The swarm stops its containers gracefully: a writer hands over, and sessions end when idle."""
+        """Drain a server's node.
+
+        The swarm stops its containers gracefully: a writer hands over, and sessions end when idle.
+        """
         with self._manager() as manager:
             for node in (node for node in nodes(manager) if node.server == server):
                 update_node(manager, node, availability="drain", labels={LABEL: "yes"})

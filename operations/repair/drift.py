@@ -32,7 +32,7 @@ _SETTLING_SECONDS = 60
 
 @dataclass
 class _Findings:
-    """survey: None if the server was not reached."""
+    """What was found on one server. survey: None if the server was not reached."""
 
     host: Host
     plan: Plan = field(default_factory=Plan)
@@ -41,7 +41,10 @@ class _Findings:
 
 
 def plan_repairs(stack: DeployedStack, seconds: int = _SECONDS) -> Plan:
-    """The plan is empty if nothing is deployed. A failure is an entry in `unchecked`."""
+    """Return the repairs that the stack needs.
+
+    The plan is empty if nothing is deployed. A failure is an entry in `unchecked`.
+    """
     try:
         return _examine(stack, seconds)
     except NotDeployedError:
@@ -96,7 +99,10 @@ def _plan_services(declared: Declared, diagnosis: Diagnosis, first: str, restart
 
 
 def _plan_servers(stack: DeployedStack, diagnosis: Diagnosis, leaking: list[str], restarts: Restarts) -> Plan:
-    """leaking: the servers with a lost port. A restart would not free a port that a container has."""
+    """Plan the repairs of the servers.
+
+    `leaking` lists those with a lost port. A restart would not free a port that a container has.
+    """
     plan, servers = Plan(), hosts(diagnosis.outputs)
     stuck = dict.fromkeys(leaking, LOST_PORT)
     broken = [fault for fault in diagnosis.faults() if not fault.remedy.is_repaired_by_up]

@@ -46,7 +46,10 @@ def has_leaked_port(server: Session) -> bool:
 
 
 def plan_restarts(stuck: Sequence[tuple[Host, str]], restarts: Restarts) -> Plan:
-    """For servers with a fault that a restart ends, in a swarm with a leader. Raises SshError."""
+    """Plan restarts of Docker on servers with a fault that a restart ends, in a swarm with a leader.
+
+    Raises SshError.
+    """
     able, plan = _restartable(stuck, restarts, in_turn=True)
     if able:
         action = f"{_RESTARTS}, one server at a time, and under a running member only while all are Synced"
@@ -77,7 +80,10 @@ def _names(servers: Iterable[Host]) -> str:
 
 
 def _in_turn(stuck: Iterable[Host], restarts: Restarts) -> Iterator[str]:
-    """Members that are down come first, and together, because they may wait for each other."""
+    """Restart Docker on one server at a time.
+
+    Members that are down come first, and together, because they may wait for each other.
+    """
     waiting = list(stuck)
     while waiting:
         batch = [host for host in waiting if host.members and is_idle(host)] or waiting[:1]

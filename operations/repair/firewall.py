@@ -19,7 +19,7 @@ if [ -d /run/systemd/system ]; then systemctl restart {SERVICE}; else /usr/local
 
 
 def firewall_repair(fault: Fault, host: Host) -> Repair:
-    """No container restarts for it."""
+    """Return the repair that loads the firewall's rules again, which restarts no container."""
 
     def load() -> Iterator[str]:
         yield f"{host.name}: loading the firewall's rules"

@@ -36,7 +36,10 @@ def _server_id(resource: Resource) -> object:
 
 
 def node_repair(fault: Fault, diagnosis: Diagnosis, resources: Sequence[Resource]) -> Repair:
-    """The files in its volumes are read again too, since its data disk may be new."""
+    """Return the repair that makes a server join the swarm again.
+
+    The files in its volumes are refreshed too, since its data disk may be new.
+    """
     server = fault.server
 
     def remove_former_nodes() -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""The repairs of one `up`. It can only carry out a `Repair`, and the preview shows every `Repair`."""
+"""The repairs of one `up`. Only a `Repair` can be carried out, and the preview shows every `Repair`."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -8,7 +8,7 @@ from services.agent_common.masking import printable
 
 @dataclass(frozen=True, kw_only=True)
 class Repair:
-    """What is wrong, what `up` does about it, and the means.
+    """One repair: the fault, what `up` does about it, and how it is carried out.
 
     carry_out: runs before Pulumi, and yields lines of progress. refresh: the URNs that Pulumi has to read
     again to see the fault. user: the declared user, as USER@HOST, to which Pulumi adds what is missing.
@@ -23,7 +23,9 @@ class Repair:
 
 @dataclass
 class Plan:
-    """faults: what `up` cannot or must not repair, with the fix. unchecked: what could not be examined.
+    """The repairs that `up` will make.
+
+    faults: what `up` cannot or must not repair, with the fix. unchecked: what could not be examined.
 
     refusal: why Pulumi must not run at all, with the fix.
     """
@@ -34,7 +36,7 @@ class Plan:
     refusal: str = ""
 
     def add(self, other: "Plan") -> None:
-        """Several servers may report the same finding, which is kept once."""
+        """Add another plan to this one. Several servers may report the same finding, which is kept once."""
         self.repairs = [*{repair.fault: repair for repair in (*self.repairs, *other.repairs)}.values()]
         self.faults = [*dict.fromkeys([*self.faults, *other.faults])]
         self.unchecked += other.unchecked

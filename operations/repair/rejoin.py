@@ -1,4 +1,4 @@
-"""`rejoin`: makes a broken server a prepared server that is in no swarm. `up` then joins it.
+"""`rejoin`: resets a broken server to the prepared state, outside any swarm. `up` then joins it.
 
 The volumes stay, so the member's own recovery rules decide between its data and an SST. No progress is
 recorded: every step can be repeated, and an interrupted run starts again from the first.
@@ -40,7 +40,10 @@ _STEP_SECONDS = 3600
 
 @dataclass(frozen=True, kw_only=True)
 class Rejoin:
-    """health: what is wrong with the members and quorums of the other servers."""
+    """Resets a server so that it can join again.
+
+    health: what is wrong with the other servers' members and quorums.
+    """
 
     stack: DeployedStack
     outputs: Outputs
@@ -123,7 +126,10 @@ class Rejoin:
         print_message(f"{name} is reset; `up` now joins it to the swarm")
 
     def _recorded_commands(self) -> list[tuple[str, str, str]]:
-        """Pulumi cannot repeat them itself: its run needs a Docker that answers."""
+        """Return the commands that prepared the server, from the state.
+
+        Pulumi cannot repeat them itself: its run needs a Docker that answers.
+        """
         own = resources_of(self.host.name, self.stack.resources(show_secrets=True))
         commands = [
             (doing, command, _plain(inputs["stdin"]))

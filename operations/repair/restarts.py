@@ -32,7 +32,10 @@ timeout 20 docker ps --filter health=healthy --filter health=none \
 
 @dataclass
 class Restarts:
-    """services: the swarm's, from `docker service inspect`; empty without a leader."""
+    """Decides whether a restart is safe, and restarts Docker.
+
+    services: the swarm's, from `docker service inspect`; empty without a leader.
+    """
 
     stack: DeployedStack
     outputs: Outputs
@@ -44,7 +47,7 @@ class Restarts:
         return volatile_data(self.stack, self.outputs)
 
     def service_obstacle(self, service: str) -> str:
-        """Why Pulumi must not restart a service, one container at a time; empty if it may."""
+        """Return why Pulumi must not restart a service, one container at a time; empty if it may."""
         nodes = self.outputs.get("aerospike", {}).get("nodes", ())
         places = [("aerospike", node["server"]) for node in nodes if node["node"] == service]
         servers = hosts(self.outputs).values()
@@ -55,7 +58,7 @@ class Restarts:
         return ""
 
     def docker_obstacle(self, host: Host, *, in_turn: bool) -> str:
-        """Why Docker must not restart there, with the fix; empty if it may. Raises SshError.
+        """Return why Docker must not restart there, with the fix; empty if it may. Raises SshError.
 
         in_turn: a running member restarts only while all are Synced. No repair waits for Aerospike.
         """
@@ -76,13 +79,13 @@ class Restarts:
         return ""
 
     def is_back(self, host: Host) -> bool:
-        """Whether its members are Synced, and its load balancer, voters and agents run as before."""
+        """Return whether its members are Synced, and its load balancer, voters and agents run as before."""
         with suppress(SshError):
             return serves(host) and self._stopped[host.name] <= {*_run(host, _READY).split()}
         return False
 
     def _pinned_to(self, host: Host) -> set[str]:
-        """The swarm may start other services elsewhere."""
+        """Return the services that are pinned to a server. The swarm may start other services elsewhere."""
         pinned = f"node.labels.{SERVER_LABEL}=={host.name}"
         return {
             name
@@ -97,10 +100,10 @@ def _run(host: Host, script: str) -> str:
 
 
 def is_idle(host: Host) -> bool:
-    """Whether no database server runs there."""
+    """Return whether no database server runs there."""
     return all(query(host, service).state in ("not running", "parked") for service in host.members.values())
 
 
 def serves(host: Host) -> bool:
-    """Whether all its members are Synced."""
+    """Return whether all its members are Synced."""
     return all(query(host, service).serves for service in host.members.values())

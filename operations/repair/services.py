@@ -10,7 +10,10 @@ from operations.repair.restarts import Restarts
 
 
 def plan_services(declared: Declared, live: Mapping[str, Any], restarts: Restarts) -> Plan:
-    """What a refresh has recorded already is left out, since Pulumi's own preview shows it."""
+    """Plan the repairs of services that differ from their declaration.
+
+    What a refresh has recorded already is left out, since Pulumi's own preview shows it.
+    """
     plan = Plan()
     for name, recorded in declared.definitions.items():
         urns, wanted = declared.urns[name], declared.services[name]

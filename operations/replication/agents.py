@@ -19,7 +19,10 @@ _SSH_FAILED = 255
 
 
 class Agents:
-    """They are found by the members, since an `up` that refused the source has exported no output of them."""
+    """The replication agents.
+
+    They are located through the members, since an `up` that refused the source exported no output for them.
+    """
 
     def __init__(self, outputs: Outputs) -> None:
         self._hosts = hosts(outputs)

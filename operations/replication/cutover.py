@@ -96,7 +96,10 @@ def _run(member: Member, arguments: str) -> Completed:
 
 
 def _await_writable(member: Member) -> None:
-    """Each member switches read_only off by itself, a moment after the table is gone."""
+    """Wait until a member accepts writes.
+
+    Each member switches read_only off by itself, a moment after the table is gone.
+    """
 
     def poll() -> NotYet | None:
         done = _run(member, _READ_BACK)

@@ -24,7 +24,7 @@ _SECONDS = 60
 
 @dataclass(frozen=True)
 class Secret:
-    """variable: the environment variable that holds `name`."""
+    """A Docker secret for a Compose file. variable: the environment variable that holds `name`."""
 
     variable: str
     name: str
@@ -71,7 +71,10 @@ def _name(what: str, content: str, *, key: str) -> str:
 
 
 def create_missing(manager: Host, secrets: Sequence[Secret]) -> None:
-    """Earlier secrets stay, because a rollback of a service needs them. Raises OperationError or SshError."""
+    """Create the secrets that the swarm lacks.
+
+    Earlier secrets stay, because a rollback of a service needs them. Raises OperationError or SshError.
+    """
     existing = _docker_secret(manager, "ls --format '{{.Name}}'").split()
     for secret in secrets:
         if secret.name not in existing:

@@ -63,7 +63,7 @@ def warn_of_compose_files(
 
 
 def compose_files(words: Sequence[str]) -> list[str]:
-    """The values of `-c` and `--compose-file`. Before the word `stack`, `-c` selects a context."""
+    """Return the values of `-c` and `--compose-file`. Before the word `stack`, `-c` selects a context."""
     files, rest = list[str](), iter(words[words.index("stack") :])
     for word in rest:
         if found := re.fullmatch(r"(?:--compose-file(?:=|$)|-[dq]*c=?)(.*)", word, re.DOTALL):
@@ -72,7 +72,7 @@ def compose_files(words: Sequence[str]) -> list[str]:
 
 
 def _parsed(files: Sequence[str], environment: Mapping[str, str]) -> tuple[dict[str, Any], str]:
-    """The merged files and Docker's remarks about them. Raises OperationError."""
+    """Return the merged files and Docker's remarks about them. Raises OperationError."""
     directory = Path(os.environ.get("GALERA_SWARM_STARTED_IN") or ".")
     # What is read from a pipe here would be missing in the deployment.
     if not files or any(file in ("-", "/dev/stdin") or not (directory / file).is_file() for file in files):
@@ -95,7 +95,10 @@ def _parsed(files: Sequence[str], environment: Mapping[str, str]) -> tuple[dict[
 
 
 def _survey(stack: DeployedStack, manager: Host, servers: Sequence[str]) -> Swarm:
-    """The manager stands for all servers. Raises OperationError or SshError."""
+    """Collect the facts for the warnings from one manager, which represents all servers.
+
+    Raises OperationError or SshError.
+    """
     declared = read_declared(stack)
     done = manager.run(_SURVEY, stdin="", timeout_seconds=_SECONDS)
     values = dict(word.partition("=")[::2] for word in shlex.split(done.stdout))
@@ -118,7 +121,10 @@ def _survey(stack: DeployedStack, manager: Host, servers: Sequence[str]) -> Swar
 
 
 def warnings(compose: Mapping[str, Any], remarks: str, swarm: Swarm) -> Iterator[str]:
-    """compose, remarks: the output of `docker stack config`, with every value as text, and its stderr."""
+    """Yield the warnings about a Compose file.
+
+    `compose` is the output of `docker stack config`, with every value as text, and `remarks` is its stderr.
+    """
     wanted_addresses = {port: address for address, port in _IGNORED_ADDRESS.findall(remarks)}
     for name, service in (compose.get("services") or {}).items():
         for text in (
@@ -149,7 +155,10 @@ def _unplaced_volumes(service: Mapping[str, Any], volumes: Mapping[str, Any], sw
 def _taken_names(
     name: str, service: Mapping[str, Any], networks: Mapping[str, Any], swarm: Swarm
 ) -> Iterator[str]:
-    """A service can reach the stack's network only as an external one."""
+    """Warn of a name that one of the stack's services already has.
+
+    A service can reach the stack's network only as an external one.
+    """
     for network, options in (service.get("networks") or {}).items():
         if (networks.get(network) or {}).get("external") == "true":
             aliases = options.get("aliases") or () if isinstance(options, dict) else ()

@@ -77,7 +77,7 @@ def _problem_of(host: Host) -> str:
 
 
 def _api_version(manager: Host) -> dict[str, str]:
-    """The variable that pins a client of release 29 or later to an old manager's API."""
+    """Return the variable that pins a client of release 29 or later to an old manager's API."""
     query = "docker version --format '{{.Server.APIVersion}}'"
     server = manager.run(query, stdin="", timeout_seconds=_MANAGER_SECONDS).stdout.strip()
     if not () < _numbers(server) < _LOWEST_NEGOTIATED:

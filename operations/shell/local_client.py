@@ -67,7 +67,10 @@ def run_local_client(program: str, in_member: InMember, options: Sequence[str]) 
 
 
 def _relay(listener: socket.socket, command: Sequence[str]) -> None:
-    """The client opens a second connection to cancel a statement."""
+    """Relay each connection through a process of its own.
+
+    The client opens a second connection to cancel a statement.
+    """
     with suppress(OSError):
         while True:
             with listener.accept()[0] as connection:

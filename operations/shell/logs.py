@@ -103,7 +103,7 @@ def show_server_log(outputs: Outputs, name: str, kind: str, *, follow: bool) -> 
 
 
 def _show(sources: list[tuple[Host, str]], *, follow: bool) -> int:
-    """Run each script on its server, and print what they print."""
+    """Run each script on its server, and print the output."""
     with ExitStack() as sessions, ThreadPoolExecutor(max_workers=len(sources) if follow else 1) as pool:
         readers = []
         for host, script in sources:

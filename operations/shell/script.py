@@ -34,7 +34,10 @@ _LOCAL_FILE = re.compile(
 
 @dataclass(frozen=True)
 class Command:
-    """A command of the client, which it refuses in binary mode. instead: what is sent in that mode."""
+    """A client command, which the client refuses in binary mode.
+
+    instead: the text that replaces it in that mode.
+    """
 
     text: bytes
     instead: bytes
@@ -53,7 +56,10 @@ Piece = bytes | Command | LocalLoad
 
 
 def _path(name: bytes) -> Path:
-    """Commands run in the project's directory, but the user means the one in which the command was typed."""
+    """Resolve a file name.
+
+    Commands run in the project's directory, but the user means the one in which the command was typed.
+    """
     return Path(os.environ.get("GALERA_SWARM_STARTED_IN", ""), os.path.expanduser(os.fsdecode(name)))
 
 

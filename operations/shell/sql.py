@@ -90,7 +90,10 @@ def _run_shell(in_member: InMember, options: list[str]) -> int:
 
 
 def _warn_of_variables(host: Host, member: Member) -> None:
-    """The statements have run, so a failure here must not hide their exit status. `status` checks again."""
+    """Warn of changed global variables.
+
+    The statements have run, so a failure here must not hide their exit status. `status` checks again.
+    """
     from client.accounts import take_inventory  # it loads Pulumi, which would slow down every `sql`
 
     with suppress(SshError):
@@ -110,7 +113,10 @@ class _Batch:
     queue: Queue[Piece | None] = field(default_factory=lambda: Queue(maxsize=64))
 
     def run(self, lines: Iterable[bytes], options: list[str]) -> int:
-        """Binary mode keeps NUL bytes, but has no client commands. It is left only when that is safe."""
+        """Run the statements and return the client's exit status.
+
+        Binary mode keeps NUL bytes but has no client commands, so it is switched off only when that is safe.
+        """
         Thread(target=self._read, args=(lines,), daemon=True).start()
         start, is_whole = self._start()
         has_nul = any(b"\0" in piece for piece in start if isinstance(piece, bytes))

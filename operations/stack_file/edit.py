@@ -51,7 +51,10 @@ def get_value(stack: str, key: str, *, decrypt: bool) -> str:
 
 
 def set_value(stack: str, key: str, text: str | None, *, secret: bool) -> str:
-    """Set the key, without `text` from stdin, and say how. Raises OperationError, and changes nothing."""
+    """Set the key to `text`, or to stdin without it, and report how it was stored.
+
+    On OperationError, nothing has changed.
+    """
     path = _path(key)
     if text is None:
         text = getpass(f"{key}: ") if sys.stdin.isatty() else _piped(key).removesuffix("\n")
@@ -100,7 +103,10 @@ def _path(key: str) -> KeyPath:
 
 
 def _parsed(path: KeyPath, text: str) -> Any:
-    """Text stays text, even if it looks like a number. Values of other keys are YAML."""
+    """Parse a value for the key at `path`.
+
+    Text stays text, even if it looks like a number. Values of other keys are YAML.
+    """
     annotation = schema.annotation_at(path)
     is_nested = schema.is_section(annotation) or schema.inner(annotation) is not None
     if not is_nested and annotation not in (int, bool):
@@ -119,7 +125,10 @@ def _parsed(path: KeyPath, text: str) -> Any:
 
 
 def _typing(value: Any) -> list[str]:
-    """Pulumi guesses the type of a plain value, and takes only one of these two options."""
+    """Return the options that make Pulumi store a value unchanged.
+
+    Pulumi guesses the type of a plain value, and takes only one of these two options.
+    """
     looks_typed = isinstance(value, str) and re.fullmatch(r"[-+]?\d+|true|false", value, re.IGNORECASE)
     return ["--type", "string"] if looks_typed else ["--plaintext"]
 

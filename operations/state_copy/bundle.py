@@ -1,4 +1,4 @@
-"""What a copy holds, and how it is kept on a server (see docs/reference/formats.md)."""
+"""The content of a state's copy, and how it is stored on a server (see docs/reference/formats.md)."""
 
 import gzip
 import json
@@ -82,7 +82,10 @@ def read_version(server: Session) -> Version | None:
 
 
 def read_bundle(server: Session) -> Bundle:
-    """Raises SshError, and OperationError if the server has no copy or a damaged one."""
+    """Read a server's copy of the state.
+
+    Raises SshError, and OperationError if the copy is missing or damaged.
+    """
     key, sealed = _read(server, "key"), _read(server, "copy")
     if not sealed:
         message = "it has no copy of a state; `galera-swarm up` of this release or a later one stores it"

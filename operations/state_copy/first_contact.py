@@ -59,7 +59,10 @@ def candidates(stack: str, server: str) -> Iterator[tuple[Login, str]]:
 
 
 def _named(server: str, existing: dict[str, Login]) -> Login:
-    """What `--server` leaves out comes from that server's entry in the stack file, if it has one."""
+    """Return the login for `--server`.
+
+    What `--server` leaves out comes from that server's entry in the stack file, if it has one.
+    """
     parts = ExistingServer(jumpHost=server).jump  # type: ignore[call-arg]
     if parts is None:
         message = f"--server {server} is not of the form USER@HOST or USER@HOST:PORT"

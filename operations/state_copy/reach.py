@@ -1,4 +1,4 @@
-"""Sessions to all servers of a state that answer."""
+"""Opens sessions to those servers in a state that answer."""
 
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor

@@ -80,7 +80,10 @@ def _from_any_server(name: str, server: str, sessions: ExitStack) -> Found:
 
 
 def _newest(first: Found, sessions: ExitStack) -> Found:
-    """The first server may have been down during the last runs, so all that its copy knows are asked."""
+    """Return the newest copy of the state.
+
+    The first server may have been down during the last runs, so every server that its copy lists is queried.
+    """
     name, best, latest = first.bundle.stack, first, first.latest
     servers = servers_of(first.bundle.state["deployment"])
     opened, failures = enter_all(servers, other_keys(name), sessions, first.bundle.ssh_key)
