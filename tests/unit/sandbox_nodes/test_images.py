@@ -136,22 +136,29 @@ def test_a_replaced_image_is_removed_unless_it_has_another_name(
     assert docker.called("image", "rm") == ([["image", "rm", "sha256:1"]] if goes else [])
 
 
-@pytest.mark.parametrize("label", [None, "built"])
-@pytest.mark.parametrize("program", ["true", "false"])
-def test_whoever_wants_stock_images_only_gets_them_or_an_error(
-    layout: Layout, monkeypatch: pytest.MonkeyPatch, label: str | None, program: str
+WITH_AND_WITHOUT_A_BUILD = pytest.mark.parametrize(
+    "records", [{}, {("image", DATABASE.tag): image(DATABASE.content)}], ids=["absent", "built"]
+)
+
+
+@WITH_AND_WITHOUT_A_BUILD
+def test_with_stock_images_only_an_image_is_pulled(
+    layout: Layout, monkeypatch: pytest.MonkeyPatch, records
 ) -> None:
-    """`true` and `false` stand for a pull that works and one that does not."""
     monkeypatch.setenv(images.STOCK_ONLY, "1")
-    source = DATABASE
-    docker = FakeDocker(
-        program=program, records={("image", source.tag): image(source.content)} if label else {}
-    )
-    if program == "true":
-        assert store(docker, layout).ensure(source) == source.tag
-    else:
-        with pytest.raises(HostError, match=r"mariadb:11\.8 cannot be pulled"):
-            store(docker, layout).ensure(source)
+    docker = FakeDocker(program="true", records=dict(records))
+    assert store(docker, layout).ensure(DATABASE) == DATABASE.tag
+    assert not docker.called("build")
+
+
+@WITH_AND_WITHOUT_A_BUILD
+def test_with_stock_images_only_a_failed_pull_is_an_error(
+    layout: Layout, monkeypatch: pytest.MonkeyPatch, records
+) -> None:
+    monkeypatch.setenv(images.STOCK_ONLY, "1")
+    docker = FakeDocker(program="false", records=dict(records))
+    with pytest.raises(HostError, match=r"mariadb:11\.8 cannot be pulled"):
+        store(docker, layout).ensure(DATABASE)
     assert not docker.called("build")
 
 

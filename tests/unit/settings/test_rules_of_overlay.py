@@ -73,17 +73,18 @@ def test_everything_at_once_on_a_small_subnet_is_one_problem_with_the_whole_sum(
     ]
 
 
-@pytest.mark.parametrize(("servers", "severity"), [(5, "warning"), (6, "error")])
-def test_room_for_all_but_their_replacements_is_a_warning(
-    servers: int, severity: str, tmp_path: Path
-) -> None:
-    changes = {"network.subnet": "172.16.100.0/28", "servers.count": servers, "etcd.enabled": True}
-    if severity == "error":
-        assert_refused(changes, "network.subnet", "must be a /27", tmp_path)
-    else:
-        found = [warning for warning in sound(spoil(changes)).warnings if warning.key == "network.subnet"]
-        assert [problem.severity for problem in found] == ["warning"]
-        assert "should be a /27" in found[0].text
+SMALL_NETWORK = {"network.subnet": "172.16.100.0/28", "etcd.enabled": True}
+
+
+def test_room_for_all_but_their_replacements_is_a_warning() -> None:
+    settings = sound(spoil({**SMALL_NETWORK, "servers.count": 5}))
+    found = [warning for warning in settings.warnings if warning.key == "network.subnet"]
+    assert [problem.severity for problem in found] == ["warning"]
+    assert "should be a /27" in found[0].text
+
+
+def test_one_more_server_than_that_is_refused(tmp_path: Path) -> None:
+    assert_refused({**SMALL_NETWORK, "servers.count": 6}, "network.subnet", "must be a /27", tmp_path)
 
 
 @pytest.mark.parametrize("prefix", [24, 27])

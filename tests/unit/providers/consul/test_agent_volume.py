@@ -121,14 +121,20 @@ def test_a_refresh_during_a_demotion_does_not_cancel_it(made: FakeSites) -> None
     assert made.consul.peers == ["db-1", "db-2"]
 
 
-@pytest.mark.parametrize("trouble", ["no SSH", "no Docker"])
-def test_an_unreadable_volume_keeps_its_recorded_state(
-    made: FakeSites, capsys: pytest.CaptureFixture[str], trouble: str
-) -> None:
-    server = made.servers["db-3"]
-    if trouble == "no SSH":
-        server.is_up = False
-    else:
-        (server.root / "no-docker").touch()
+def assert_state_is_kept(capsys: pytest.CaptureFixture[str]) -> None:
     assert refreshed(ssh=ssh("db-3")) == volume_props()
     assert "db-3-1a2b could not be read, so its recorded state is kept" in capsys.readouterr().err
+
+
+def test_without_ssh_a_volume_keeps_its_recorded_state(
+    made: FakeSites, capsys: pytest.CaptureFixture[str]
+) -> None:
+    made.servers["db-3"].is_up = False
+    assert_state_is_kept(capsys)
+
+
+def test_without_docker_a_volume_keeps_its_recorded_state(
+    made: FakeSites, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (made.servers["db-3"].root / "no-docker").touch()
+    assert_state_is_kept(capsys)

@@ -30,12 +30,11 @@ def test_a_server_leaves_by_itself_and_stays_parked(made: FakeSites) -> None:
     assert not mark.exists()
 
 
-@pytest.mark.parametrize("lost", ["server", "agent"])
-def test_an_agent_that_cannot_leave_is_removed_by_the_others(made: FakeSites, lost: str) -> None:
-    if lost == "server":
-        made.servers["db-3"].is_up = False
-    else:
-        made.servers["db-3"].has_agent = False
+@pytest.mark.parametrize(("is_up", "has_agent"), [(False, True), (True, False)], ids=["server", "agent"])
+def test_an_agent_that_cannot_leave_is_removed_by_the_others(
+    made: FakeSites, is_up: bool, has_agent: bool
+) -> None:
+    made.servers["db-3"].is_up, made.servers["db-3"].has_agent = is_up, has_agent
     leave(props())
     assert made.consul.peers == ["db-1", "db-2"]
     assert "PUT /v1/agent/force-leave/db-3?prune=true" in made.consul.calls

@@ -142,15 +142,17 @@ class TestUser:
         }
         assert self.is_clean()
 
-    @pytest.mark.parametrize("drift", ["password", "more", "less"])
-    def test_drift_is_seen_and_corrected(self, maria: FakeMaria, drift: str) -> None:
+    @pytest.mark.parametrize(
+        "drift",
+        [
+            pytest.param(lambda maria: maria.passwords.update({KEY: "*OTHER"}), id="password"),
+            pytest.param(lambda maria: maria.grants[KEY].update({"*.*": {"SUPER"}}), id="more"),
+            pytest.param(lambda maria: maria.grants[KEY]["`shop`.*"].discard("INSERT"), id="less"),
+        ],
+    )
+    def test_drift_is_seen_and_corrected(self, maria: FakeMaria, drift) -> None:
         self.provider.create(dict(USER))
-        if drift == "password":
-            maria.passwords[KEY] = "*OTHER"
-        elif drift == "more":
-            maria.grants[KEY]["*.*"] = {"SUPER"}
-        else:
-            maria.grants[KEY]["`shop`.*"].discard("INSERT")
+        drift(maria)
         assert not self.is_clean()
         seen = dict(USER)
         for _ in range(2):  # a second refresh forgets nothing

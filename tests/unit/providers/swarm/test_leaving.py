@@ -44,17 +44,22 @@ def test_a_node_that_has_left_is_removed_without_waiting_until_it_is_down(cloud:
     assert cloud.now < 5.0
 
 
-@pytest.mark.parametrize("size", [1, 3])
-def test_a_long_shutdown_ends_before_the_server_leaves(cloud: FakeCloud, size: int, monkeypatch) -> None:
+def test_a_long_shutdown_ends_before_the_server_leaves(cloud: FakeCloud, monkeypatch) -> None:
     monkeypatch.setenv("GALERA_SWARM_SILENT", "gone")  # as in every destroy
-    swarm, servers = cloud.made(managers=size)
+    _, servers = cloud.made(managers=3)
     servers[-1].flushes_until = 3600
-    if size == 1:
-        dissolve(props(servers[0], servers)["ssh"], swarm.swarm_id)
-    else:
-        leave(servers[-1], servers)
+    leave(servers[-1], servers)
     assert 3600 <= cloud.now < 3610
     assert servers[-1].state == "inactive"
+
+
+def test_a_long_shutdown_ends_before_the_swarm_is_dissolved(cloud: FakeCloud, monkeypatch) -> None:
+    monkeypatch.setenv("GALERA_SWARM_SILENT", "gone")
+    swarm, (server,) = cloud.made(managers=1)
+    server.flushes_until = 3600
+    dissolve(props(server, [server])["ssh"], swarm.swarm_id)
+    assert 3600 <= cloud.now < 3610
+    assert server.state == "inactive"
 
 
 def test_a_shutdown_that_the_drain_begins_is_awaited_too(cloud: FakeCloud, monkeypatch) -> None:

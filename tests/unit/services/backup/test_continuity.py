@@ -274,25 +274,35 @@ def test_inherited_backups_stay_visible_if_their_stack_still_writes_after_a_take
     assert without_other_stacks(found, "new") == found
 
 
-@pytest.mark.parametrize(("then", "expected"), [("an unlogged row", "failed"), ("a failed upload", "good")])
-def test_ddl_on_a_lone_member_explains_exactly_one_skip(
-    world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch, then: str, expected: str
-) -> None:
+@pytest.fixture
+def after_lone_ddl(world: World, clock: FakeClock) -> list[Archiver]:
+    """Return the archiver of a lone member that has just skipped one GTID for DDL."""
     del world.members[1:]
     back_up(world, clock)
     archivers = rounds(world, clock, 4, [Archiver(world.agent(1))])
     world.members[0].ddl += 1
     skip(world, 1)
     world.commit()
+    return archivers
+
+
+def test_ddl_on_a_lone_member_explains_a_skip_even_after_a_failed_upload(
+    world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch, after_lone_ddl: list[Archiver]
+) -> None:
     with monkeypatch.context() as patched:
-        if then == "a failed upload":
-            patched.setattr(FakeRepository, "save_files", blocked)
-        else:
-            world.members[0].rotate()
-            skip(world, 1)
-        rounds(world, clock, 1, archivers)
-    rounds(world, clock, 2, archivers)
-    assert state(world, clock) == expected
+        patched.setattr(FakeRepository, "save_files", blocked)
+        rounds(world, clock, 1, after_lone_ddl)
+    rounds(world, clock, 2, after_lone_ddl)
+    assert state(world, clock) == "good"
+
+
+def test_ddl_on_a_lone_member_does_not_explain_a_second_skip(
+    world: World, clock: FakeClock, after_lone_ddl: list[Archiver]
+) -> None:
+    world.members[0].rotate()
+    skip(world, 1)
+    rounds(world, clock, 3, after_lone_ddl)
+    assert state(world, clock) == "failed"
 
 
 def test_having_archived_into_a_repository_does_not_make_its_backups_ours() -> None:
