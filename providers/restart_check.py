@@ -35,24 +35,26 @@ def is_forced() -> bool:
 class Voters:
     """The voters, as a quorum of them reports.
 
-    well: whether each voter is healthy, by name. missing: members that should vote and do not.
+    health: whether each voter is healthy, by name. missing: members that should vote and do not.
     """
 
-    well: Mapping[str, bool]
+    health: Mapping[str, bool]
     missing: Sequence[str] = ()
 
-    def away(self, member: str) -> list[str]:
+    def blocking(self, member: str) -> list[str]:
         """Return the voters that are down, if restarting `member` as well would cost the quorum; otherwise
         empty.
 
         An unhealthy member has no vote to lose. A small cluster whose voters are all healthy gains nothing by
         waiting.
         """
-        away = sorted({name for name, is_well in self.well.items() if not is_well} | set(self.missing))
-        others = sum(is_well for name, is_well in self.well.items() if name != member)
-        majority = len(self.well) // 2 + 1
-        is_needed = self.well.get(member, False) and others + 1 >= majority > others
-        return away if is_needed else []
+        blocking = sorted(
+            {name for name, is_healthy in self.health.items() if not is_healthy} | set(self.missing)
+        )
+        others = sum(is_healthy for name, is_healthy in self.health.items() if name != member)
+        majority = len(self.health) // 2 + 1
+        is_needed = self.health.get(member, False) and others + 1 >= majority > others
+        return blocking if is_needed else []
 
 
 class RestartCheckProvider(StatelessProvider):
@@ -83,12 +85,12 @@ class RestartCheckProvider(StatelessProvider):
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         """Raises ERROR if the restart would cost the quorum, or the other members would reject the member."""
         self._refuse_unfit(_news)
-        away = self._away(_news)
-        if away and is_forced():
-            print(f"warning: {_news['member']} restarts while {away} is down", file=sys.stderr)
-        elif away:
+        down = self._away(_news)
+        if down and is_forced():
+            print(f"warning: {_news['member']} restarts while {down} is down", file=sys.stderr)
+        elif down:
             message = (
-                f"{_news['member']} is not restarted for this change: {away} is already down, so the quorum"
+                f"{_news['member']} is not restarted for this change: {down} is already down, so the quorum"
                 " would be lost; bring it back (see `docker service ps` on a manager) and run this again,"
                 " or, if only this change can bring it back, run it with"
                 f" {RESTART_VARIABLE}={RESTART_ANYWAY} in the environment"
@@ -109,11 +111,11 @@ class RestartCheckProvider(StatelessProvider):
 
         def poll() -> str | NotYet:
             seen = self.voters(props)
-            away = seen.away(member) if seen else []
-            return NotYet(", ".join(away)) if away else ""
+            down = seen.blocking(member) if seen else []
+            return NotYet(", ".join(down)) if down else ""
 
         return Patience(RECOVERY_SECONDS).until(
-            poll, who=member, gives_up=str, told=lambda away: f"waiting for {away} before it restarts"
+            poll, who=member, gives_up=str, describe=lambda down: f"waiting for {down} before it restarts"
         )
 
 

@@ -58,8 +58,8 @@ class ServerRestartCheckProvider(RestartCheckProvider):
             return None
         if not seen:
             return None
-        well = {voter.name: voter.is_healthy for voter in seen if voter.votes}
-        return Voters(well=well, missing=[name for name in props["servers"] if name not in well])
+        health = {voter.name: voter.is_healthy for voter in seen if voter.votes}
+        return Voters(health=health, missing=[name for name in props["servers"] if name not in health])
 
 
 class ServerRestartCheck(RestartCheck[ServerRestartCheckArgs], module="consul", name="ServerLeeway"):

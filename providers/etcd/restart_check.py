@@ -54,7 +54,7 @@ class EtcdRestartCheckProvider(RestartCheckProvider):
         if view is None:
             return None
         voting = [entry for entry in view.members if not entry.is_learner]
-        return Voters(well={entry.name or entry.member_id: _is_healthy(entry, sick) for entry in voting})
+        return Voters(health={entry.name or entry.member_id: _is_healthy(entry, sick) for entry in voting})
 
 
 def _is_healthy(member: MemberEntry, sick: Mapping[str, str]) -> bool:

@@ -25,12 +25,12 @@ CASES: list[tuple[str, dict[str, bool], tuple[str, ...], list[str]]] = [
 
 
 @pytest.mark.parametrize(
-    ("well", "missing", "away"), [case[1:] for case in CASES], ids=[case[0] for case in CASES]
+    ("health", "missing", "blocking"), [case[1:] for case in CASES], ids=[case[0] for case in CASES]
 )
 def test_a_restart_must_not_cost_the_quorum(
-    well: dict[str, bool], missing: tuple[str, ...], away: list[str]
+    health: dict[str, bool], missing: tuple[str, ...], blocking: list[str]
 ) -> None:
-    assert Voters(well=well, missing=missing).away("a") == away
+    assert Voters(health=health, missing=missing).blocking("a") == blocking
 
 
 class FakeCheck(RestartCheckProvider):
@@ -58,8 +58,8 @@ def change(check: FakeCheck) -> dict[str, Any]:
     return dict(outs or {})
 
 
-LACKING = Voters(well={"a": WELL, "b": WELL, "c": ILL})
-WHOLE = Voters(well={"a": WELL, "b": WELL, "c": WELL})
+LACKING = Voters(health={"a": WELL, "b": WELL, "c": ILL})
+WHOLE = Voters(health={"a": WELL, "b": WELL, "c": WELL})
 
 
 @pytest.fixture
