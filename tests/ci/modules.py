@@ -200,6 +200,7 @@ MODULES = (
     Module(
         "galera_service/donor", 9, 6, _members("transfer/donor", "transfer/wsrep_sst", "supervision/work")
     ),
+    Module("galera_service/eviction", 7, 36, _members("peers/eviction")),
     Module("galera_service/events", 2, 7, _members("events/events", "events/schedule", "supervision/tables")),
     Module(
         "galera_service/init_scripts",

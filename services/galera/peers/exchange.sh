@@ -4,7 +4,7 @@
 #
 # The signature is a SHA-256 hash keyed with the exchange token: without the token, nobody gets a reply or can
 # forge one. The reply's signature covers the request's nonce, so an old reply cannot be replayed.
-#   request:  VERB CLUSTER MEMBER EPOCH TO_EPOCH ATTEMPT NONCE SIGNATURE      VERB: ask | vote | release
+#   request:  VERB CLUSTER MEMBER EPOCH TO_EPOCH ATTEMPT NONCE SIGNATURE    VERB: ask | vote | release | watch
 #   reply:    answer KEY=VALUE ...      (the line of decide.sh's table, with vote= and voted= of this member)
 #             SIGNATURE over NONCE and that line
 
@@ -176,7 +176,7 @@ serve_request() {
     [[ $signature == "$their_signature" ]] || return 0
     record_peer "$from" "${SOCAT_PEERADDR-}"
     case $verb in
-    ask) ;;
+    ask | watch) ;;
     vote) voted=$(grant_vote "$from" "$from_epoch" "$attempt" "$to_epoch") ;;
     release) release_vote "$from/$from_epoch/$attempt" ;;
     *) return 0 ;;
@@ -184,6 +184,7 @@ serve_request() {
     line=$(own_answer "$voted")
     sign "reply $nonce $line"
     printf '%s\n%s\n' "$line" "$signature"
+    [[ $verb != watch ]] || hold_lifeline
 }
 
 # ---- asking ------------------------------------------------------------------------------------------------
@@ -216,19 +217,31 @@ with_longer_timeout() { # COMMAND...
     "$@"
 }
 
-# Prints one peer's answer and its address. It prints nothing if the peer is unreachable, too slow, or lacks
-# the token.
-query_peer() { # ADDRESS VERB TO_EPOCH ATTEMPT [CONNECT_SECONDS]
-    local result nonce request reply line signature
+# Sets request, which includes its signature, and nonce.
+read_request() { # VERB TO_EPOCH ATTEMPT
+    local result signature
     read_id
     nonce=$result
     read_note "$run_dir/epoch"
-    request="$2 $GALERA_CLUSTER_NAME $GALERA_MEMBER $result $3 $4 $nonce"
+    request="$1 $GALERA_CLUSTER_NAME $GALERA_MEMBER $result $2 $3 $nonce"
     sign "request $request"
+    request+=" $signature"
+}
+
+is_signed_reply() { # NONCE LINE SIGNATURE
+    local signature
+    [[ $2 =~ ^answer\ [A-Za-z0-9=,.:_/\ -]+$ ]] && sign "reply $1 $2" && [[ $signature == "$3" ]]
+}
+
+# Prints one peer's answer and its address. It prints nothing if the peer is unreachable, too slow, or lacks
+# the token.
+query_peer() { # ADDRESS VERB TO_EPOCH ATTEMPT [CONNECT_SECONDS]
+    local nonce request reply line
+    read_request "$2" "$3" "$4"
     reply=$(timeout "${peer_timeout:=$((2 + extra_seconds))}" socat -t"$peer_timeout" - "TCP4:$1:$exchange_port,connect-timeout=${5:-$((2 + extra_seconds))}" \
-        <<<"$request $signature" 2>/dev/null | head -c 8192)
+        <<<"$request" 2>/dev/null | head -c 8192)
     line=${reply%%$'\n'*}
-    [[ $line =~ ^answer\ [A-Za-z0-9=,.:_/\ -]+$ ]] && sign "reply $nonce $line" && [[ $signature == "${reply#*$'\n'}" ]] || return 0
+    is_signed_reply "$nonce" "$line" "${reply#*$'\n'}" || return 0
     printf '%s address=%s\n' "$line" "$1"
 }
 

@@ -230,7 +230,7 @@ start_server() { # ADDRESS START_POSITION OPTION...
     chown mysql: "$log_file"
     # By default, glibc learns to keep freed blocks of up to 32 MiB, so ending a session might free nothing
     # (memory.sh).
-    (export MALLOC_MMAP_THRESHOLD_=$((4 << 20)) MALLOC_TRIM_THRESHOLD_=$((8 << 20)) &&
+    (open_server_fifo; export MALLOC_MMAP_THRESHOLD_=$((4 << 20)) MALLOC_TRIM_THRESHOLD_=$((8 << 20)) &&
         become_mysql "$server" --defaults-file="$run_dir/my.cnf" --wsrep-cluster-address="gcomm://$address" \
             --wsrep-node-address="$node_address" "${options[@]}") &
     server_pid=$!

@@ -3,6 +3,8 @@
 # restarts an unresponsive server. It stops the server for an election if quorum cannot return, or if the
 # component that it is joining is no longer Primary.
 
+. "${BASH_SOURCE[0]%/*}/eviction.sh"
+
 readonly log_limit=$((8 * 1024 * 1024)) no_quorum_delay=2 reconnect_timeout=60 broken_component_timeout=5
 : "${unresponsive_timeout:=60}" # These timeouts are in seconds.
 
@@ -20,6 +22,7 @@ watch_server() {
     local lineage_view="" lineage_queries_left=0 stuck_since=0 lineage_seqno=-1 split="" split_reported="" exchange="" exchange_since=0
     watch_donor_transfers &
     guard_memory &
+    follow_peers &
     while kill -0 "$server_pid" 2>/dev/null; do
         pause 1
         ((++tick))

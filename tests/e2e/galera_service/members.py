@@ -23,6 +23,7 @@ from tests.member_scripts import program_dir
 SERVICE = Path(__file__).parents[3] / "services" / "galera"
 IMAGE = "mariadb:10.11"
 NOTES = "/var/lib/mysql/.galera-swarm"
+RUN_DIR = "/dev/shm/galera-swarm"
 LIMIT_SECONDS = 150.0
 """The default timeout; long, since the machine may be busy with other tests."""
 DEFAULT_TIMEOUTS = tuple(map("=".join, galera_environment(Database(), wan=False).items()))
@@ -180,6 +181,17 @@ class Members:
     def kill(self, *numbers: int) -> None:
         """Kill whole containers with SIGKILL, all in one call."""
         docker("kill", *map(self.name, numbers))
+
+    def kill_server(self, n: int, signal: str = "KILL") -> None:
+        """Sends a signal to the database server alone. The container may exit before this returns."""
+        self.inside(n, f"kill -{signal} $(cat {RUN_DIR}/server_pid)", check=False)
+
+    def lifelines(self, n: int) -> int:
+        """Counts the Primary peers whose death this member would notice at once."""
+        return self.inside(n, f"ls {RUN_DIR}").count("lifeline-")
+
+    def await_lifelines(self, *numbers: int) -> None:
+        eventually("all lifelines", lambda: all(self.lifelines(n) == len(numbers) - 1 for n in numbers))
 
     def stop(self, n: int) -> float:
         """Stops a member gracefully, and returns how long it took."""
