@@ -36,7 +36,7 @@ NAMES = (
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Measure; the exit status is 0 also where a target is missed, since the machine may be busy."""
+    """Measure; a missed target does not fail the run, since the machine may be busy. An exceeded RTO does."""
     options = _options(arguments)
     os.environ.setdefault("GALERA_SWARM_BACKEND", "file")
     # A script's background job ignores SIGINT, and every run of Pulumi would wait 5 s for a plugin to end.

@@ -14,6 +14,7 @@ from bench.crowd import crowd
 from bench.database.binary_log import binary_log
 from bench.database.contest import contest
 from bench.database.encryption import encryption
+from bench.database.failover import kills, recovery_times
 from bench.database.freezes import freezes
 from bench.database.query_statistics import query_statistics
 from bench.database.row_comparison import row_comparison
@@ -117,7 +118,7 @@ def load_balancer(stage: Stage) -> None:
         "balancer",
         "writer killed: no write acknowledged",
         witness.longest_pause_seconds,
-        target=10.0,
+        target=2.0,
         note=paused,
     )
     with Ledger(entrances, cluster.password, name="rolled", pings=True) as ledger:
@@ -176,6 +177,8 @@ ALONE = (
     Step("sql", "sysbench at our members and at the same image as shipped upstream", contest),
     Step("sizing", "sysbench with derived and with fixed sizes, on small and on large data", sizes),
     Step("binary-log", "sysbench with the binary log, and where its cost comes from", binary_log),
+    Step("kills", "the writer killed 20 times, beside the same image as shipped upstream", kills),
+    Step("rto", "each RTO of the guarantees page; the run fails if one is exceeded", recovery_times),
     Step("freezes", "members frozen for 1 to 10 s, under both kinds of failure detection", freezes),
     Step("tls", "sysbench through load balancers, in clear text and with TLS", encryption),
     Step("queries", "sysbench with and without database.queryStatistics", query_statistics),

@@ -3,6 +3,7 @@
 import functools
 import json
 import secrets
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -37,16 +38,23 @@ class StockCluster:
         """Starts the members one at a time, each until it is Synced."""
         docker("network", "create", self.prefix)
         for n in range(1, count + 1):
-            # With an empty address, the first member bootstraps the cluster.
-            address = f"--wsrep-cluster-address=gcomm://{','.join(map(self.name, range(1, n)))}"
             self.started = n
-            docker(
-                *("run", "--detach", "--name", self.name(n), "--network", self.prefix),
-                *("--volume", f"{self.name(n)}:/var/lib/mysql", "--volume", f"{_START}:/start-member:ro"),
-                *("--entrypoint", "/start-member", self.image, *OPTIONS),
-                *(f"--wsrep-cluster-name={self.prefix}", f"--wsrep-node-name={self.name(n)}", address),
-            )
-            eventually(f"{self.name(n)} Synced", functools.partial(self._is_synced, n))
+            self.start_member(n, peers=range(1, n))
+
+    def start_member(self, n: int, peers: Sequence[int]) -> None:
+        """Starts a new container, and waits until it is Synced. Without peers, it bootstraps the cluster."""
+        address = f"--wsrep-cluster-address=gcomm://{','.join(map(self.name, peers))}"
+        docker(
+            *("run", "--detach", "--name", self.name(n), "--network", self.prefix),
+            *("--volume", f"{self.name(n)}:/var/lib/mysql", "--volume", f"{_START}:/start-member:ro"),
+            *("--entrypoint", "/start-member", self.image, *OPTIONS),
+            *(f"--wsrep-cluster-name={self.prefix}", f"--wsrep-node-name={self.name(n)}", address),
+        )
+        eventually(f"{self.name(n)} Synced", functools.partial(self._is_synced, n))
+
+    def kill(self, n: int) -> None:
+        """Sends SIGKILL to a member's server, and removes its container."""
+        docker("rm", "-f", self.name(n))
 
     def name(self, n: int) -> str:
         return f"{self.prefix}-{n}"
@@ -74,9 +82,8 @@ class StockCluster:
         assert running, f"the server of {self.image} ended before it was Synced"
         query = "SHOW STATUS WHERE Variable_name IN ('wsrep_local_state_comment', 'wsrep_cluster_size')"
         status = docker("exec", self.name(n), "mariadb", "-N", "-e", query, check=False).split()
-        return status == ["wsrep_cluster_size", str(n), "wsrep_local_state_comment", "Synced"] or (
-            status == ["wsrep_local_state_comment", "Synced", "wsrep_cluster_size", str(n)]
-        )
+        expected = {"wsrep_cluster_size": str(self.started), "wsrep_local_state_comment": "Synced"}
+        return dict(zip(status[::2], status[1::2], strict=False)) == expected
 
     def close(self) -> None:
         docker("rm", "-f", f"{self.prefix}-balancer", check=False)
