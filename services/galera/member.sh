@@ -87,7 +87,8 @@ reserve_disk_space() {
 room_left() { # [KIB]
     local kilobytes
     kilobytes=$(df -Pk "$data_dir" 2>/dev/null | awk 'NR == 2 { print $4 }')
-    [[ ! $kilobytes =~ ^[0-9]+$ ]] || ((kilobytes >= ${1:-65536})) || printf '; the data volume has only %s KiB left' "$kilobytes"
+    [[ ! $kilobytes =~ ^[0-9]+$ ]] || ((kilobytes >= ${1:-65536})) ||
+        printf '; the data volume has only %s KiB left' "$kilobytes"
 }
 
 # Prints the reason code disk-full if the volume is nearly full, and otherwise CODE.

@@ -103,7 +103,8 @@ sql_text() { # FILE
 # or lose quorum.
 load_time_zones() {
     local client login tries=0 errors_file=$run_dir/zones.out
-    client=$(program mariadb mysql 2>/dev/null) && program mariadb-tzinfo-to-sql mysql_tzinfo_to_sql >/dev/null 2>&1 || return 0
+    client=$(program mariadb mysql 2>/dev/null) &&
+        program mariadb-tzinfo-to-sql mysql_tzinfo_to_sql >/dev/null 2>&1 || return 0
     login=$(mktemp "$run_dir/login.XXXXXXXX") || return 1
     client_config "$login" root "$secrets_dir/galera_root_password"
     until ensure_time_zones 2>"$errors_file" || ! kill -0 "$server_pid" 2>/dev/null; do

@@ -121,7 +121,8 @@ execute_script() { # FILE
 
 execute_sql_script() { # FILE
     local -a into=()
-    [[ -z $declared_database ]] || ! init_client -e "USE \`$declared_database\`" 2>/dev/null || into=("--database=$declared_database")
+    [[ -z $declared_database ]] || ! init_client -e "USE \`$declared_database\`" 2>/dev/null ||
+        into=("--database=$declared_database")
     decompress "$1" | adapt_dump "$1" | init_client "${into[@]}"
 }
 
@@ -243,5 +244,6 @@ init_client_config() { # PASSWORD_FILE
 
 init_client() {
     local client
-    client=$(program mariadb mysql) && as_mysql env HOME="$run_dir/home" "$client" --defaults-file="$run_dir/home/.my.cnf" "$@"
+    client=$(program mariadb mysql) &&
+        as_mysql env HOME="$run_dir/home" "$client" --defaults-file="$run_dir/home/.my.cnf" "$@"
 }

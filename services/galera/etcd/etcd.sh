@@ -33,7 +33,8 @@ _etcd_request() { # ENDPOINT PATH BODY
     # HTTP/1.0 avoids chunked responses. shut-none keeps the connection open for writing, because the server
     # treats a half-close as a cancelled request.
     reply=$(printf 'POST %s HTTP/1.0\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %s\r\n\r\n%s' \
-        "$2" "$1" "${#3}" "$3" | timeout "$etcd_timeout" socat "-t$etcd_timeout" - "$(_etcd_address "$1"),shut-none" 2>/dev/null |
+        "$2" "$1" "${#3}" "$3" |
+        timeout "$etcd_timeout" socat "-t$etcd_timeout" - "$(_etcd_address "$1"),shut-none" 2>/dev/null |
         head -c "$etcd_max_bytes" | tr '\000' '\001')
     [[ $reply =~ ^HTTP/1\.[01]\ 200\  && $reply == *$'\r\n\r\n'* ]] || return 1
     body=${reply#*$'\r\n\r\n'}

@@ -42,14 +42,16 @@ scheduler_option() {
 #   view, members          the current view, and its members' names, oldest first (load_view_members)
 #   vacant_since           when this member noticed that there is no runner (act_on_event_role)
 events_loop() {
-    local result known_epoch="" scheduler_state=OFF scheduler_setting=OFF configured="" interval=1 request_id=0 answer="" events_out="" events_in="" last_error="" vacant_since=""
+    local result known_epoch="" scheduler_state=OFF scheduler_setting=OFF configured="" interval=1 \
+        request_id=0 answer="" events_out="" events_in="" last_error="" vacant_since=""
     local view="" members=""
     trap '' PIPE # A closed session is reopened.
     while :; do
         pause "$interval"
         read_phase
         if [[ $result != primary ]]; then
-            [[ $result != nonprimary || $scheduler_state != ON ]] || ! run_events_sql "SET GLOBAL event_scheduler = OFF;" || scheduler_state=OFF
+            [[ $result != nonprimary || $scheduler_state != ON ]] ||
+                ! run_events_sql "SET GLOBAL event_scheduler = OFF;" || scheduler_state=OFF
             interval=0.25
             [[ $result == nonprimary || -z $events_in ]] || close_events_session
             continue
@@ -137,7 +139,8 @@ apply_register() {
         interval=5
     elif [[ $actual_state != "$scheduler_state" ]]; then
         say "event_scheduler was set to $actual_state manually; applying that to the whole cluster"
-        ! run_events_sql "SET GLOBAL event_scheduler = OFF; $(switch_scheduler_sql "$actual_state")" || scheduler_state=OFF
+        ! run_events_sql "SET GLOBAL event_scheduler = OFF; $(switch_scheduler_sql "$actual_state")" ||
+            scheduler_state=OFF
     elif [[ -e $handover_file ]]; then
         if [[ $runner == "$GALERA_MEMBER" ]]; then hand_events_to -; else rm -f "$runner_file"; fi
     else

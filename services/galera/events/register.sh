@@ -75,7 +75,8 @@ open_events_session() {
     local client status
     client=$(program mariadb mysql) || return 1
     rm -f "$run_dir/events.in"
-    mkfifo "$run_dir/events.in" && client_config "$run_dir/events.cnf" root "$secrets_dir/galera_root_password" || return 1
+    mkfifo "$run_dir/events.in" &&
+        client_config "$run_dir/events.cnf" root "$secrets_dir/galera_root_password" || return 1
     exec {events_out}< <(as_mysql "$client" --defaults-file="$run_dir/events.cnf" --connect-timeout=4 \
         --default-character-set=utf8mb4 --unbuffered --force -NB <"$run_dir/events.in" 2>&1)
     exec {events_in}>"$run_dir/events.in"

@@ -122,7 +122,8 @@ widen_view() { # "NAME ..."
 
 # Prints the highest view seqno among the Primary members' answers on stdin, or else -1.
 newest_primary_view() {
-    sed -n 's/.* phase=primary .* view_seqno=\([0-9-]*\) .*/\1/p' | { cat && printf '%s\n' -1; } | sort -rn | grep -m 1 -E '^-?[0-9]+$'
+    sed -n 's/.* phase=primary .* view_seqno=\([0-9-]*\) .*/\1/p' | { cat && printf '%s\n' -1; } | sort -rn |
+        grep -m 1 -E '^-?[0-9]+$'
 }
 
 forget_view() { rm -f "$keep_dir/view" && sync "$keep_dir"; }

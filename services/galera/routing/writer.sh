@@ -16,7 +16,8 @@
 . "${BASH_SOURCE[0]%/*}/poll.sh"
 
 readonly stopping_balancers_dir=$run_dir/leavers
-readonly checks_dir=$run_dir/asked drain_file=$run_dir/draining claim_file=$run_dir/writer health_cache_file=$run_dir/serves
+readonly checks_dir=$run_dir/asked drain_file=$run_dir/draining claim_file=$run_dir/writer \
+    health_cache_file=$run_dir/serves
 # The writer has claim_file. Its reserved_file is not empty from before its claim until its last session of
 # the writer port has ended. It has cut_file once those sessions have had their time.
 readonly reserved_file=$run_dir/reserved cut_file=$run_dir/cut

@@ -44,7 +44,8 @@ default_options() {
     # its later write sets. The other members cannot apply those, and vote this one out.
     [[ $(server_series) == - ]] || (($(server_series) < 1104)) || printf '%s\n' binlog_legacy_event_pos=ON
     # Only statement digests are enabled, since every other instrument costs time and memory.
-    [[ -z ${GALERA_QUERY_STATISTICS-} ]] || printf 'performance_schema%s\n' =ON '_instrument=%=OFF' '_instrument=statement/%=ON' \
+    [[ -z ${GALERA_QUERY_STATISTICS-} ]] ||
+        printf 'performance_schema%s\n' =ON '_instrument=%=OFF' '_instrument=statement/%=ON' \
         _digests_size=2000 _{accounts,hosts,users,session_connect_attrs}_size=0 \
         _events_{waits,stages,statements,transactions}_history{,_long}_size=0 \
         _max_{cond,file,mutex,rwlock,socket,table,program,prepared_statements}_instances=0 \

@@ -20,7 +20,8 @@ sync_schema() {
     [[ ! -e $stamp || $saved -ot $stamp ]] || newer_than=(-newer "$stamp")
     touch -r "$saved" "$stamp.$BASHPID" &&
         find "$data_dir" -maxdepth 2 -name '.*' -prune -o '(' -type d -o -name db.opt ')' "${newer_than[@]}" -exec sync {} + &&
-        mv -f "$stamp.$BASHPID" "$stamp" && _note_durably "$keep_dir/schema-synced" "$(changed_at "$stamp") $(mounts_id)"
+        mv -f "$stamp.$BASHPID" "$stamp" &&
+        _note_durably "$keep_dir/schema-synced" "$(changed_at "$stamp") $(mounts_id)"
 }
 
 changed_at() { find "$1" -printf '%T@'; }
@@ -36,5 +37,6 @@ check_schema_sync() {
     read -r time mounts <<<"$(noted "$keep_dir/schema-synced")"
     # InnoDB deletes ibtmp1 at a clean shutdown. An existing mark takes precedence.
     [[ -n $time && -e $data_dir/ibtmp1 && -e $data_dir/grastate.dat && ! -e $mark_file ]] || return 0
-    [[ $time == "$(changed_at "$data_dir/grastate.dat")" || $mounts == "$(mounts_id)" ]] || note_durably "$mark_file" unsynced
+    [[ $time == "$(changed_at "$data_dir/grastate.dat")" || $mounts == "$(mounts_id)" ]] ||
+        note_durably "$mark_file" unsynced
 }

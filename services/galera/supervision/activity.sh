@@ -89,7 +89,8 @@ find_threads() {
 # An idle thread wakes about once a second, for microseconds. A thread starved of CPU is runnable in every
 # sample. This sets waits_for_disk if the thread waits for the disk.
 is_thread_active() { # ID
-    local line nanoseconds switches state before=${cpu_time_of[$1]-} earlier=${switches_of[$1]-0} runnable=${was_runnable[$1]-}
+    local line nanoseconds switches state before=${cpu_time_of[$1]-} earlier=${switches_of[$1]-0} \
+        runnable=${was_runnable[$1]-}
     { IFS= read -r line <"$tasks/$1/stat"; } 2>/dev/null || return 1
     # If the kernel has no schedstat, the thread counts as active.
     { read -r nanoseconds _ switches <"$tasks/$1/schedstat"; } 2>/dev/null || return 0

@@ -45,7 +45,8 @@ has_peer_outside_view() {
     local result address
     local -a unresolved=()
     read_note "$run_dir/view_now"
-    [[ $result == "${cached_view-}" && -n $result ]] || cached_view=$result view_addresses=" $(members_by_age "${result#* }" | cut -d ' ' -f 2 | tr '\n' ' ')"
+    [[ $result == "${cached_view-}" && -n $result ]] ||
+        cached_view=$result view_addresses=" $(members_by_age "${result#* }" | cut -d ' ' -f 2 | tr '\n' ' ')"
     while read -r address _; do
         [[ $view_addresses == *" $address "* ]] || return 0
     done < <(all_member_addresses)

@@ -109,7 +109,8 @@ record_data_to_keep() {
 votes_on() { # POSITION
     # This member's own success is not logged as a vote if the others had already decided.
     sed -nE -e "s/.*Vote 0 \(success\) on $1 .*/$GALERA_MEMBER Success/p" \
-        -e "s/.*Member [0-9]+\(([A-Za-z0-9._-]+)\) (initiates|responds to) vote on $1,[0-9a-f]+:/\1 /p" | LC_ALL=C awk '{
+        -e "s/.*Member [0-9]+\(([A-Za-z0-9._-]+)\) (initiates|responds to) vote on $1,[0-9a-f]+:/\1 /p" |
+        LC_ALL=C awk '{
         codes = ""
         for (n = 2; n < NF; n++) if ($n == "Error_code:") codes = codes " " ($(n + 1) + 0)
         print $1 ": " ($2 == "Success" ? "success" : "error" codes) }' | LC_ALL=C sort -u | paste -sd, | sed 's/,/, /g'
@@ -145,7 +146,8 @@ move_data_aside() {
         [[ -e $pending && (-d ${pending%/*}/data || -e $data_dir/ibdata1) ]] || continue
         record_dir=${pending%/*}
         if [[ -d $record_dir/data ]] || { has_room_for_copy && mkdir "$record_dir/data"; }; then
-            find_old_data -exec mv -t "$record_dir/data" {} + && chown mysql: "$record_dir/data" && sync "$record_dir/data" "$data_dir" || return 1
+            find_old_data -exec mv -t "$record_dir/data" {} + && chown mysql: "$record_dir/data" &&
+                sync "$record_dir/data" "$data_dir" || return 1
             say "Moved the old data to $record_dir/data before the SST"
         else
             note "$record_dir/not-kept" "the volume had no room for a second copy"
