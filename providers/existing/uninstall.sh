@@ -106,21 +106,21 @@ restore_daemon_json() {
 
 # The filesystem stays on the disk, and a later `up` mounts it again.
 release_disk() {
-  local ours="^UUID=[^ ]* $data_root [a-z0-9]* noatime,nofail,x-systemd.device-timeout="
-  grep -qs "$ours" /etc/fstab || return 0
+  local our_entry="^UUID=[^ ]* $data_root [a-z0-9]* noatime,nofail,x-systemd.device-timeout="
+  grep -qs "$our_entry" /etc/fstab || return 0
   if engine_is_in_use; then
     echo "the data disk stays mounted at $data_root: other containers are stored on it"
     return
   fi
   stop_engine
   [ ! -e "$data_root/.galera-swarm-disk" ] || umount -R "$data_root" || fail "cannot unmount $data_root"
-  sed -i -e "\|$ours|d" -e 's/^# replaced by galera-swarm: //' /etc/fstab
+  sed -i -e "\|$our_entry|d" -e 's/^# replaced by galera-swarm: //' /etc/fstab
   if runs_systemd; then systemctl daemon-reload; fi
   [ ! -e "$state/before/engine" ] || start_engine || fail "the Docker daemon does not start again"
 }
 
 # A Docker that the owner has installed or replaced since the claim counts as one that was there before.
-note_replaced_engine() {
+record_replaced_engine() {
   command -v dockerd >/dev/null || return 0
   if command -v dpkg >/dev/null; then
     grep -qsx docker.io "$state/packages.added" && dpkg -L docker.io 2>/dev/null | grep '/dockerd$' >/dev/null && return
@@ -180,7 +180,7 @@ main() {
   refuse_locked_disk
   [ ! -x "$virtual_ip" ] || "$virtual_ip" remove
   [ ! -x "$priority" ] || "$priority" remove
-  note_replaced_engine
+  record_replaced_engine
   free_automatic_updates
   remove_swarm_objects "$@"
   remove_boot_order

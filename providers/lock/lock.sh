@@ -14,8 +14,8 @@ echo "galera-swarm previous $(cat "$lock")"
 printf '%s\n' "$holder" >"$lock"
 if [ -e "$lock.running" ]; then outcome=abandoned; else outcome=locked; fi
 echo "galera-swarm $outcome $(cat "$version" 2>/dev/null)"
-while read -r -t "$seconds" word text; do
-  case $word in
+while read -r -t "$seconds" event text; do
+  case $event in
   running) : >"$lock.running" ;;
   ended) rm -f "$lock.running" ;;
   version) [ ! -e "$version" ] || { printf '%s\n' "$text" >"$version.begun" && mv "$version.begun" "$version"; } ;;

@@ -76,6 +76,7 @@ def test_unclear_names_are_found() -> None:
 
 
 def test_names_say_what_they_hold_or_do() -> None:
-    paths = [path for path in SOURCE.rglob("*") if path.is_file()] + [SOURCE.parent / "backup/member/beside"]
+    paths = [path for path in SOURCE.rglob("*") if path.is_file()]
+    paths += [SOURCE.parent / name for name in ("backup/member/beside", "load_balancer/serve")]
     found = {path: unclear_names(without_comments(path.name, path.read_text())) for path in paths}
     assert {path: names for path, names in found.items() if names} == {}

@@ -52,7 +52,7 @@ NAMES_IN = {
 #: Released files whose text is stored in a resource or an image. Rewording one restarts what it runs in.
 DEPLOYED = re.compile(
     r"""services/(aerospike/discovery | consul/entrypoint | wordpress/install\.php)
-    | services/load_balancer/(health | serve | (discovery|members|writer)\.lua)
+    | services/load_balancer/(discovery|members|writer)\.lua
     | sandbox/images/(node/node-init | (node-systemd|registry)/Dockerfile)""",
     re.VERBOSE,
 )
