@@ -59,7 +59,7 @@ follow_peer() { # ID NAME ADDRESS
     await_closed_lifeline "$@" 2>/dev/null || status=$?
     rm -f "$run_dir/lifeline-$1"
     if ((status == 0)) && has_closed_galera_port "$3"; then
-        (lock_evictions && may_evict "$1" && evict_peer "$1" "$2")
+        evict_peer "$1" "$2"
     fi
     pause 5 # a peer of an earlier release refuses every lifeline
 }
@@ -93,20 +93,19 @@ await_closed_lifeline() { # ID NAME ADDRESS
 
 # Rule 2. The process that held the lifeline may have been killed alone. The kernel accepts connections for a
 # server however busy or frozen that is, and also for the moment in which it frees a killed server's memory.
+# The address of a removed container is silent, but a single timeout may be a lost packet.
 has_closed_galera_port() { # ADDRESS
-    local error attempt
+    local error previous_error="" attempt
     for ((attempt = 0; attempt < 15; attempt++)); do
-        error=$(LC_ALL=C socat -u /dev/null "TCP4:$1:$galera_port,connect-timeout=0.3" 2>&1)
-        [[ $error != *@(Connection refused|timed out|No route to host)* ]] || return 0
-        pause 0.1
+        error=$(LC_ALL=C socat -u /dev/null "TCP4:$1:$galera_port,connect-timeout=0.25" 2>&1)
+        case $error in
+        *'Connection refused'* | *'No route to host'*) return 0 ;;
+        *'timed out'*) [[ $previous_error != *'timed out'* ]] || return 0 ;;
+        *) pause 0.1 ;;
+        esac
+        previous_error=$error
     done
     return 1
-}
-
-# The lock lasts until the calling shell exits. It orders the jobs of two dead peers, and clear_evictions.
-lock_evictions() {
-    local lock
-    exec {lock}>"$run_dir/evicted.lock" && take_lock "$lock"
 }
 
 # Rules 3 and 4. Galera makes the members that are not evicted Primary, however few they are (is_prim in
@@ -125,29 +124,27 @@ may_evict() { # ID
     ((survivors > 1))
 }
 
+# The entry in Galera's list has taken effect once it is set, and is removed in the same session (rule 5).
 # Galera drops a join message that follows another within 0.1 s, as the decisive one does here, and repeats it
-# only after evs.join_retrans_period (join_rate_limit in evs_proto.cpp). So that period is short during an
-# eviction.
+# only after evs.join_retrans_period (join_rate_limit in evs_proto.cpp). So that period is short for a second.
 evict_peer() { # ID NAME
-    note "$run_dir/evicted" "$1" && set_provider_option evs.evict "$1" || return 1
-    set_provider_option evs.join_retrans_period PT0.1S
-    say "Evicted $2, whose server has exited"
+    local options
+    # The lock orders the jobs of two dead peers.
+    { take_lock 9 && may_evict "$1" && note "$run_dir/evicted" "$1"; } 9>"$run_dir/evicted.lock" || return 1
+    if set_provider_options "evs.evict=$1 evs.evict= evs.join_retrans_period=PT0.1S"; then
+        say "Evicted $2, whose server has exited"
+    fi
+    pause 1
+    options=$(provider_options) options=${options##*evs.join_retrans_period=}
+    set_provider_options "evs.join_retrans_period=${options%%;*}"
 }
 
-# Rule 5. Each poll calls this, because the list also spreads to members that evicted nobody. It removes its
-# values from server_vars, and keeps the PID of its job in clearing_job.
+# Rule 5. Each poll calls this, because the entry spreads to every member that takes part in the new view.
+# It removes its value from server_vars, and keeps the PID of its job in clearing_job.
 check_eviction_list() {
-    if [[ -n ${server_vars[wsrep_evs_evict_list]-} && ${server_vars[wsrep_evs_state]-} == OPERATIONAL ]] &&
-        ! is_job_running "${clearing_job-}"; then
-        clear_evictions &
+    if [[ -n ${server_vars[wsrep_evs_evict_list]-} ]] && ! is_job_running "${clearing_job-}"; then
+        set_provider_options evs.evict= &
         clearing_job=$!
     fi
-    unset 'server_vars[wsrep_evs_evict_list]' 'server_vars[wsrep_evs_state]'
-}
-
-clear_evictions() {
-    local options
-    lock_evictions || return 1
-    options=$(provider_options) options=${options##*evs.join_retrans_period=}
-    set_provider_option evs.join_retrans_period "${options%%;*}" && set_provider_option evs.evict ''
+    unset 'server_vars[wsrep_evs_evict_list]'
 }

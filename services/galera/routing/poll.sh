@@ -10,7 +10,7 @@ readonly poll_sql="
     SET SESSION sql_select_limit = 100;
     SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state', 'wsrep_ready',
         'wsrep_last_committed', 'wsrep_received', 'wsrep_replicated', 'wsrep_local_recv_queue', 'wsrep_flow_control_active',
-        'wsrep_flow_control_requested', 'Threads_connected', 'wsrep_evs_evict_list', 'wsrep_evs_state');
+        'wsrep_flow_control_requested', 'Threads_connected', 'wsrep_evs_evict_list');
     SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_desync', 'wsrep_reject_queries', 'read_only', 'event_scheduler',
         'max_connections')"
 

@@ -102,4 +102,4 @@ restore_flow_control() {
     read -r limit threads <"$run_dir/relaxed" && set_flow_control "$limit" "$threads" && rm -f "$run_dir/relaxed"
 }
 
-set_flow_control() { set_provider_option gcs.fc_limit "$1" "SET GLOBAL wsrep_slave_threads = $2"; } # LIMIT THREADS
+set_flow_control() { set_provider_options "gcs.fc_limit=$1" "SET GLOBAL wsrep_slave_threads = $2"; } # LIMIT THREADS

@@ -179,7 +179,9 @@ class Members:
         docker("update", "--restart", "on-failure", *map(self.name, numbers))
 
     def kill(self, *numbers: int) -> None:
-        """Kill whole containers with SIGKILL, all in one call."""
+        """Kills whole containers with SIGKILL. Several are frozen first, so that none evicts another."""
+        if len(numbers) > 1:
+            docker("pause", *map(self.name, numbers), check=False)
         docker("kill", *map(self.name, numbers))
 
     def kill_server(self, n: int, signal: str = "KILL") -> None:

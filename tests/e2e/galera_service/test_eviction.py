@@ -220,6 +220,22 @@ def test_two_deaths_of_three_cost_the_quorum_as_before(cluster: Members) -> None
     docker("update", "--restart", "no", *map(cluster.name, (1, 2, 3)))
 
 
+def test_survivors_that_lose_each_other_wait_for_the_evicted_member(cluster: Members) -> None:
+    """They may have dropped its last commits, which it alone knew to have reached everybody."""
+    with Ledger(cluster, (3,)) as ledger:
+        await_writes(ledger)
+        evictions = log_of(cluster, 1).count(EVICTED)
+        with cut_off(cluster.name(2), "-p tcp -m multiport --ports 4567"):
+            cluster.kill(3)
+            eventually("the eviction", lambda: log_of(cluster, 1).count(EVICTED) > evictions)
+            assert_no_quorum(cluster, 1)
+            assert_no_quorum(cluster, 2)
+        assert_no_quorum(cluster, 1, 2)
+    cluster.start(3)
+    cluster.synced(1, 2, 3)
+    ledger.verify(1, 2, 3)
+
+
 @pytest.mark.long
 def test_two_and_five_members(members: Members) -> None:
     members.settings = DEFAULT_TIMEOUTS

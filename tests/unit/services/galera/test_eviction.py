@@ -47,21 +47,26 @@ def test_the_rules(
     assert shell.run("may_evict b; echo $?") == ("0" if allowed else "1")
 
 
+REFUSED = "E connect(5, AF=2 10.0.0.2:4567, 16): Connection refused"
+TIMEOUT = "E connecting to AF=2 10.0.0.2:4567: Connection timed out"
+
+
 @pytest.mark.parametrize(
-    ("error", "is_closed"),
+    ("errors", "is_closed"),
     [
-        ("E connect(5, AF=2 10.0.0.2:4567, 16): Connection refused", True),
-        ("E connecting to AF=2 10.0.0.2:4567: Connection timed out", True),
-        ("", False),
-        ("E socket(2, 1, 6): Too many open files", False),
-        ("E connect(5, AF=2 10.0.0.2:4567, 16): Network is unreachable", False),
+        pytest.param([REFUSED], True, id="the process is gone"),
+        pytest.param(["", "", REFUSED], True, id="the process is still exiting"),
+        pytest.param([TIMEOUT, TIMEOUT], True, id="the container is gone"),
+        pytest.param([], False, id="the server runs"),
+        pytest.param([TIMEOUT, "", TIMEOUT], False, id="lost packets"),
+        pytest.param(["E socket(2, 1, 6): Too many open files"] * 20, False, id="this member is sick"),
     ],
 )
-def test_a_failure_of_this_member_does_not_count_as_a_closed_port(
-    tmp_path: Path, error: str, is_closed: bool
-) -> None:
-    peers = FakePeers(tmp_path)
-    peers.program("socat", f"echo '{error}' >&2; exit {int(bool(error))}", by="sh")
+def test_when_galeras_port_counts_as_closed(tmp_path: Path, errors: list[str], is_closed: bool) -> None:
+    """The fake socat prints the next error, and connects when none is left."""
+    peers, queue = FakePeers(tmp_path), tmp_path / "errors"
+    queue.write_text("".join(f"{error}\n" for error in errors))
+    peers.program("socat", f"head -n 1 {queue} >&2; sed -i 1d {queue}", by="sh")
     script = "pause() { :; }; has_closed_galera_port 10.0.0.2; echo $?"
     assert member_in_view(peers, "abc").run(script) == ("0" if is_closed else "1")
 
@@ -92,9 +97,9 @@ def test_a_closed_lifeline_counts_only_after_the_peer_has_signed_its_name(
 
 
 @pytest.mark.parametrize(("chosen", "period"), [("", "PT0.3S"), ("evs.join_retrans_period=PT1S;", "PT1S")])
-def test_clearing_the_list_restores_the_members_own_period(tmp_path: Path, chosen: str, period: str) -> None:
+def test_an_eviction_restores_the_members_own_period(tmp_path: Path, chosen: str, period: str) -> None:
     shell = member_in_view(FakePeers(tmp_path), "abc")
-    printed = shell.run(
-        'set_provider_option() { echo "$1=$2"; }; clear_evictions', GALERA_PROVIDER_OPTIONS=chosen
-    )
-    assert printed.split() == [f"evs.join_retrans_period={period}", "evs.evict="]
+    (shell.run_dir / "lifeline-c").touch()
+    script = 'pause() { :; }; set_provider_options() { echo "$1"; }; evict_peer b galera-b'
+    printed = shell.run(script, GALERA_PROVIDER_OPTIONS=chosen)
+    assert printed.splitlines()[-1] == f"evs.join_retrans_period={period}"
