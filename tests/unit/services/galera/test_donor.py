@@ -72,7 +72,7 @@ cat >"$run_dir/bin/wsrep_sst_any" <<'END'
 #!/bin/bash
 trap 'echo cleaned >"$run_dir/cleaned"' EXIT
 set -e
-sleep 30 | { : >"$run_dir/stream"; exec cat >/dev/null; }
+sleep 30 | (: >"$run_dir/stream" && exec cat >/dev/null)
 END
 chmod 755 "$run_dir/bin/wsrep_sst_any"
 export run_dir PATH=$run_dir/bin:$PATH
