@@ -1,4 +1,7 @@
-"""The ports that a stack opens on one of its servers."""
+"""The ports that a stack opens on one of its servers.
+
+They are checked for conflicts before a deployment, and opened in the firewall of an existing server.
+"""
 
 from dataclasses import dataclass
 
@@ -38,9 +41,10 @@ def ports_of(config: StackConfig, server: str) -> list[OpenPort]:
             found += [OpenPort(number=_HEALTH_PORT)] if config.consul.enabled and not index else []
     names = config.servers.names
     for section, service in config.services.items():
-        # A service without containers on the overlay network runs on every server's own network.
-        everywhere = names[: service.carriers(len(names))] or names
-        if server not in ([monitoring_place(config)] if section == "monitoring" else everywhere):
+        # `carriers` is how many servers, counted from the first, may run the service. It is 0 for Consul,
+        # whose agents are not on the overlay network, and run on every server.
+        may_run_on = names[: service.carriers(len(names))] or names
+        if server not in ([monitoring_place(config)] if section == "monitoring" else may_run_on):
             continue
         for name, port in service.in_use(*service.PORTS).items():
             key = f"{section}.{name}"

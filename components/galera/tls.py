@@ -1,4 +1,9 @@
-"""The members' TLS: the certificate volume on each server, and whether clients must use TLS."""
+"""The members' TLS: the certificate volume on each server, and whether clients must use TLS.
+
+`database.tls.clients` and `database.tls.members` (traffic between members) are each none, optional or
+required. `members` moves by one step per `up`, and needs `clients` to be at least optional. Members enforce
+`clients: required` only once `demand_tls` has added its file, after the stack's own clients use TLS.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -21,8 +26,9 @@ _INSIDE = "/etc/galera-swarm/tls"
 class MemberTls:
     """The members' TLS modes and certificates. clients, members: the values of `database.tls`.
 
-    volume: exists on each server. files: its contents by name, all secret. network: the members' network.
-    oldest_id: of the CA for traffic between members. ends: the expiry of the members' certificate.
+    volume: the name of the Docker volume on each server. files: its contents by name, all secret.
+    network: the members' network. ends: the expiry of the members' certificate.
+    oldest_id: identifies the oldest CA that members trust for traffic between them.
     """
 
     clients: str
@@ -62,8 +68,9 @@ class MemberTls:
     def write_to(self, hosts: Sequence[ServiceHost], parent: pulumi.Resource) -> list[pulumi.Resource]:
         """Write the files to these servers. A member's service must depend on the result.
 
-        The files wait for the network, which cannot be created twice. Otherwise, members that run there
-        unknown to the state would load certificates that their clients do not trust.
+        The files depend on the network as a guard. If the state was lost while members still run, creating
+        the network fails because it exists. So those members never load certificates from a new CA, which
+        their clients would not trust.
         """
         return [
             TlsFiles(
@@ -131,8 +138,9 @@ def trusted_by_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
 def trusted_by_own_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
     """Return the CA certificate with which the program and agents verify the members; None if they cannot.
 
-    These clients change after the members, and only `members: required` is two steps away from members
-    without a certificate. A user-supplied certificate lacks the names that they connect to.
+    These clients change after the members, so they must not verify in an `up` that adds or removes the
+    members' certificate. Only `members: required` rules that out, since the step before and after it is
+    `optional`, which has a certificate too. A user-supplied certificate lacks the names that they connect to.
     """
     tls = infra.settings.database.tls
     return infra.authority.certificate if tls.members == "required" and not tls.certificate else None

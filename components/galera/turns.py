@@ -42,15 +42,18 @@ def turns(members: int, last: int | None, gone: Collection[int] = ()) -> list[li
 class Turns:
     """What each member waits for, as values for `depends_on`.
 
-    last: the writer's index. A member may depend on members that are declared after it.
-    gone: see `turns`.
+    Pulumi waits for every resource that an output was derived from, whatever the output's value. So `ahead`
+    and `just_before` resolve to None and only carry dependencies; the casts are for the type checker. That
+    also lets a member depend on members that are declared after it.
+
+    last: the index of the writer, which changes last; None before the cluster exists. gone: see `turns`.
     """
 
     def __init__(self, members: int, last: pulumi.Output[int | None], gone: Collection[int] = ()) -> None:
         self._members, self._last, self._gone = members, last, gone
 
     def ahead(self, index: int, checks: Sequence[pulumi.Resource]) -> pulumi.Output[pulumi.Resource]:
-        """Return the readiness checks of the previous batch, which depend on all earlier ones."""
+        """Depend on the readiness checks of the previous batch, which depend on all earlier ones."""
 
         def earlier(known: list[list[int]]) -> list[pulumi.Output[str]]:
             own = next(number for number, batch in enumerate(known) if index in batch)
@@ -61,8 +64,9 @@ class Turns:
     def just_before(
         self, index: int, services: Mapping[int, pulumi.Output[str]]
     ) -> pulumi.Output[pulumi.Resource]:
-        """Return the previous service in the same batch, so that a scale-down removes them singly, from the
-        last.
+        """Depend on the previous service in the same batch.
+
+        Pulumi deletes in reverse order, so a scale-down then removes the members singly, from the last.
         """
 
         def before(known: list[list[int]]) -> list[pulumi.Output[str]]:

@@ -32,7 +32,7 @@ SERVER_PATIENCE_SECONDS = 60.0
 MANAGER_PATIENCE_SECONDS = 60.0
 #: Seconds for a join to succeed, over all its attempts.
 JOIN_SECONDS = 120.0
-#: Docker gives a single attempt 20 s.
+#: Seconds to wait for one attempt: twice the 20 s after which Docker gives up.
 ATTEMPT_SECONDS = 40.0
 #: Seconds for a joined node to become ready.
 READY_SECONDS = 60.0
@@ -67,11 +67,15 @@ class Joiner:
 
 @contextmanager
 def joined(joiner: Joiner) -> Iterator[tuple[Session, str]]:
-    """Joins the server, and yields a manager's session and the id of the Ready node.
+    """Join the server, and yield a manager's session and the node's id.
+
+    A new node is Ready and has its role by then. An adopted node, one that was already in the swarm, is
+    yielded as it is.
 
     Several servers may join at once, all as workers; managers are promoted afterwards. A rejected join as a
-        manager leaves a nameless node behind (seen with Docker 20.10 when two joined at once), whereas a
-        promotion that has to wait keeps its node.
+    manager leaves a nameless node behind (seen with Docker 20.10 when two joined at once), whereas a
+    promotion that has to wait keeps its node.
+
     Raises SwarmError if the server is in another swarm, a live node has its name, or it cannot join.
     """
     with (
@@ -108,7 +112,8 @@ def _remove_nameless(manager: Session) -> None:
 def _refuse_other_keys(server: Session, manager: Session, hostname: str) -> None:
     """Raises SwarmError if no node could decrypt the server's overlay traffic.
 
-    Preflight cannot check this for a server on which Docker is not installed yet.
+    Some Docker releases derive other IPsec keys than the rest. Preflight cannot check this for a server on
+    which Docker is not installed yet.
     """
     own = server.must(
         "docker version --format '{{.Server.Version}}'", doing="asking Docker's version"
@@ -248,7 +253,11 @@ def _address(manager: Session, view: LocalSwarm, joiner: Joiner) -> str:
 
 
 def _another_address(manager: Session, hostname: str, without_alpn: set[str]) -> str:
-    """Return a manager that may still offer ALPN (see `needs_alpn`). Raises SwarmError if there is none."""
+    """Return a manager that has not been tried without success. Raises SwarmError if there is none.
+
+    From Docker 28 on, a joiner needs ALPN in the TLS handshake, which an older manager may have stopped
+    offering.
+    """
     for node in nodes(manager):
         if node.reachable and node.address not in without_alpn:
             return node.address

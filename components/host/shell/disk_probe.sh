@@ -1,6 +1,25 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
-# Finds the data disk and classifies its content. These functions only read.
+# Finds the data disk and classifies its content. No function writes to a disk, but find_disk, the entry
+# point, unmounts what an interrupted formatting has left mounted.
+#
+# disk_plan is the configured layout: none, ext4, xfs, btrfs or lvm-btrfs. disk_type is the filesystem that
+# results, so it differs only for lvm-btrfs, which gives btrfs. The file disk_mark on our disk holds
+# disk_type.
+#
+# find_disk fails if the disk has foreign content. Otherwise it sets disk_state, and `disk` if it chose one:
+#   none          the plan has no data disk
+#   mounted       our disk is already mounted at data_root
+#   ours          it has our filesystem, but is not mounted
+#   interrupted   our formatting of it did not finish
+#   blank         it is empty
+# disk_content prints `undecided` for an LVM volume while the LVM tools are missing. That counts as ours for
+# now, since find_disk runs again after the packages are installed and before the disk is used.
+#
+# The "note" is the file `formatting`, which holds a disk's disk_identity while it is being formatted. Earlier
+# releases wrote it without the serial number. A device's "number" is MAJOR:MINOR.
+#
+# Only this first block of comments is left out of the script. Editing any other prepares every server again.
 
 disk_mark=.galera-swarm-disk
 

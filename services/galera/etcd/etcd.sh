@@ -1,6 +1,7 @@
 # shellcheck shell=bash
-# This is a client for etcd's v3 JSON gateway, over TLS with a client certificate. It uses socat, which the
-# image has for SST.
+# This is a client for etcd's v3 JSON gateway, in which members register their addresses and claim a bootstrap
+# (mode `homogeneous`). It uses socat, which the image has for SST. It connects over TLS with a client
+# certificate, or over plain TCP if the member has neither a TLS volume nor a secret with etcd's key.
 #
 # Keys and values are base64 and numbers are digit strings, so a response has no escapes, and no white space
 # or brackets inside strings. A response that does not match exactly counts as none: nothing is known, so
@@ -43,8 +44,9 @@ _etcd_request() { # ENDPOINT PATH BODY
     printf '%s' "$body"
 }
 
-# Prints the socat address. The certificate is beside the members' own (tls.sh) if they have that volume, and
-# may change between requests. While it is missing, requests fail instead of falling back to plain text.
+# Prints the socat address. A member with a TLS volume (GALERA_TLS_CLIENTS) always uses the certificate there,
+# which may change between requests; while it is missing, requests fail. Any other member uses its Docker
+# secrets, or plain TCP if it has none for etcd.
 _etcd_address() { # ENDPOINT
     local files
     if [[ -n ${GALERA_TLS_CLIENTS-} ]]; then

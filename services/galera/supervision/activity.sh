@@ -2,6 +2,9 @@
 # Determines whether a server whose position does not advance is working on a transaction, from the kernel's
 # thread and disk counters, and if not, what it waits for. examine_stall keeps the counters. In doubt, the
 # server is working.
+#
+# The functions share the locals of examine_stall. Among them, `ahead` names a peer with a higher position, if
+# one is known, and `flow` is "mute" if the server did not answer the last health poll.
 
 : "${proc_dir:=/proc}" "${block_dir:=/sys/block}"
 # This pattern is for a statement in upper case. The client prints a newline as \n.
@@ -35,6 +38,7 @@ sample_activity() {
 
 # A full btrfs searches for space before it writes each page, even of an allocated file such as the gcache.
 # Threads and disk look busy, but a transaction of a few megabytes takes minutes, and then usually fails.
+# room_left prints a warning if fewer than that many KiB are free, and otherwise nothing.
 is_out_of_space() { [[ -n $(room_left 1024) ]]; }
 
 # Finds the appliers and the sessions that may block them: DDL and large commits run in the client's thread.
@@ -48,8 +52,8 @@ is_out_of_space() { [[ -n $(room_left 1024) ]]; }
 #   queue_length    the length of the receive queue
 #   has_commits     not empty if a client's write is under way, and does not wait for a table's lock
 #   since_dump      the samples since a query of mariadb-dump or mydumper was seen
-# While flow is mute, the status is not queried, so sampled_seqno, desynced and queue_length keep their
-# values.
+# If the last poll got no answer (flow=mute), the status is not queried, so sampled_seqno, desynced and
+# queue_length keep their values.
 find_threads() {
     local id user command seconds state statement has_status=""
     local query="SHOW PROCESSLIST; SELECT 'thread', CONCAT(id, ':', tid) FROM information_schema.processlist"

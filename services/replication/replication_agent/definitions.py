@@ -1,4 +1,7 @@
-"""The definitions of a server's objects, in a form that can be compared across versions and flavors."""
+"""The definitions of a server's objects, in a form that can be compared between a source and the cluster.
+
+The source may be another version of MariaDB, or MySQL.
+"""
 
 import re
 from collections import defaultdict
@@ -14,7 +17,8 @@ from .server import Server
 class Part(NamedTuple):
     """One part of a definition.
 
-    label: such as "column `id`"; empty for the object itself. is_portable: MySQL shows it alike.
+    label: such as "column `id`"; empty for the object itself. is_portable: MySQL and MariaDB show these
+    values in the same words, so they can be compared between the two.
     """
 
     label: str
@@ -27,10 +31,13 @@ Definitions = dict[Item, dict[Part, list[str]]]
 
 @dataclass(frozen=True)
 class _View:
-    """A view of information_schema.
+    """A query of one view of information_schema.
 
-    kind, name, part: expressions for the object's kind, its name, and the name of a part such as a column.
-    portable, native: further columns; the second kind only of MariaDB, since MySQL words them differently.
+    database, kind, name, part: SQL for the object's database, kind and name, and the name of a part such as a
+    column. label: the word for such a part. condition: the end of the WHERE clause, with any ORDER BY.
+
+    portable: the columns to compare on any server. native: those read only from MariaDB, since MySQL words
+    them differently.
     """
 
     view: str

@@ -1,4 +1,8 @@
-"""Finds the GTIDs from which a member resumes a MariaDB source, whichever member replicated before."""
+"""Finds the GTIDs from which a member resumes a MariaDB source, whichever member replicated before.
+
+A GTID is DOMAIN-SERVER_ID-NUMBER, and a position has the last GTID of each domain. The checkpoint is the
+position that the replicating member last stored in the cluster.
+"""
 
 from collections.abc import Collection
 
@@ -41,18 +45,23 @@ def resume_gtids(
 def as_logged_by_member(
     position: str, *, last: str, state: str, domain: int, former: Collection[str], is_replicating: bool
 ) -> str:
-    """Return a position in a galera-swarm source, which another of its members may have given, for this
-    member.
+    """Translate a position, so that the member of a galera-swarm source that was reached accepts it.
 
-    last, state: the member's gtid_binlog_pos and gtid_binlog_state. domain: of that cluster's own writes.
-    Members differ in three ways. An SST forgets the other domains, which advance only while the source
-    replicates. Each member leaves a `former` domain at another transaction. And after a change of server_id,
-    a member keeps logging under the old id until it bootstraps the cluster.
+    The position may come from another member of the source, and their binary logs differ in three ways:
+
+    - An SST forgets the domains that the source once replicated from elsewhere. Those that the position lacks
+      are added, unless the source still replicates (`is_replicating`), and so has new transactions in them.
+    - When the source moved to another domain, each member left the old one at another GTID. `former` has
+      these GTIDs, and one of them is replaced with the reached member's.
+    - After a change of server_id, a member keeps logging under the old id until it bootstraps the cluster.
+      So the GTID in `domain`, that of the source's own writes, gets the id that the reached member logged.
+
+    last, state: the reached member's gtid_binlog_pos and gtid_binlog_state.
     """
     gtids = by_domain(position)
     for other, gtid in by_domain(last).items():
-        is_over = gtids[other] in former and gtid in former if other in gtids else not is_replicating
-        if other != domain and is_over:
+        has_ended = gtids[other] in former and gtid in former if other in gtids else not is_replicating
+        if other != domain and has_ended:
             gtids[other] = gtid
     if domain in gtids:
         number = _number(gtids[domain])

@@ -1,4 +1,8 @@
-"""Collects a command's output for the state and for Pulumi's log, with secrets masked."""
+"""Collects a command's output, and keeps secrets in it from being shown.
+
+`Capture` masks nothing: its caller passes log lines and errors through a `Redactor`. The state gets the
+output unmasked, but marked as secret if it may contain one (`as_outputs`).
+"""
 
 from __future__ import annotations
 
