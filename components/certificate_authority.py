@@ -62,7 +62,8 @@ class CertificateAuthority(pulumi.ComponentResource):
     ) -> Certificate:
         """Issue a certificate with its own key.
 
-        `opts` sets its parent. Renewal changes certificate and key, and so restarts the services using them.
+        `opts` sets its parent. Renewal changes certificate and key, and so restarts services that mount them
+        as files.
         as_long_as_itself: give it the CA's lifetime and renewal period.
         """
         valid_days, renew_days = CertificateArgs.valid_days, CertificateArgs.renew_days

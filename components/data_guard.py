@@ -1,6 +1,9 @@
 """Refuses or announces changes that lose data, and restarts that would delete its only copy.
 
 This runs in the program, so it also holds for plain and targeted runs of Pulumi.
+
+Ephemeral members and Aerospike's in-memory namespaces have their data only in containers. Such data survives
+a restart only if another server keeps a copy meanwhile.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -107,7 +110,7 @@ def aerospike_nodes(settings: Settings) -> RestartWatch:
 
 
 def _guard_certain_restarts(settings: Settings) -> None:
-    """Yield the refusals that need not wait for a service's spec, so that no server is ordered or file
+    """Refuse the restarts that are known without a service's spec, before a server is ordered or a file
     replaced.
     """
     state, after = State(settings.deployed), wanted(settings)

@@ -1,4 +1,9 @@
-"""Servers from the list `servers.existing`: surveyed before anything is touched, then claimed."""
+"""Servers from the list `servers.existing`: surveyed before anything is touched, then claimed.
+
+The survey logs in to each server and runs the read-only preflight checks. A claim is a file on the server
+that names its stack, so that no other stack uses it. An entry is `pending` while its address or key is an
+output of another resource.
+"""
 
 import asyncio
 import functools

@@ -1,4 +1,9 @@
-"""Makes plain Pulumi as safe as our commands: takes the lock, and refuses replacements and destroys."""
+"""Makes plain Pulumi as safe as our commands: takes the lock, and refuses replacements and destroys.
+
+A transformation sees every resource that is declared. The destroy guard depends on all of them, so a destroy
+reaches it first. In `up` it writes the file `receipt`; without that, a targeted run has skipped it, and the
+settings are not recorded as deployed.
+"""
 
 import json
 import os

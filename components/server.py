@@ -78,7 +78,7 @@ class Server(pulumi.ComponentResource):
         self.register_outputs({"guest_id": self.guest_id, "prepared": self.prepared})
 
     def _restarting(self, name: str, args: ServerArgs) -> Revisions:
-        """Return what restarts everything on the server when it changes."""
+        """Record the server's size and Docker's settings. A change of either restarts all containers."""
         engine = settings_for(args.plan, datacenter=self.datacenter, instance_type=args.source.instance_type)
         now = {"shape": args.source.shape, "engine": engine.restart_key}
         # The protected machine depends on it, which keeps it. Protecting it too only lengthens the diff.

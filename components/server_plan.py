@@ -76,7 +76,7 @@ def keyless_order(settings: Settings, server: Server) -> GuestInputs:
 
 
 def host_plan(settings: Settings, server: Server) -> HostPlan:
-    """Return the preparation plan, which is the same for all servers with the same operating system."""
+    """Return a server's preparation plan. Its disk, time servers and ports may differ from the others'."""
     host = settings.host
     public = [port for service in settings.services.values() for port in service.public_ports]
     public += [port.port for port in host.public_ports if port.port not in public]

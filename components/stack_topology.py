@@ -1,4 +1,8 @@
-"""The guard that refuses a change which would lose a quorum or data, and the record that it compares with."""
+"""The guard that refuses a change which would lose a quorum or data, and the record that it compares with.
+
+The topology is which servers hold each quorum and each copy of data. The record is written once a run has
+deployed all of it.
+"""
 
 from collections import Counter
 from collections.abc import Sequence

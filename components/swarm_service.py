@@ -110,6 +110,11 @@ class SwarmService(pulumi.ComponentResource):
         self._is_revised = True
 
     def _change_hook(self, name: str) -> Callable[[pulumi.ResourceHookArgs], None]:
+        """Return the hook before an update of the service.
+
+        It calls `before_repair` if the task changes although the spec's digest does not, as when a change by
+        hand is reverted.
+        """
         is_preview = pulumi.runtime.is_dry_run()
 
         def note(update: pulumi.ResourceHookArgs) -> None:

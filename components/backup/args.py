@@ -18,7 +18,8 @@ class BackupArgs:
     hosts, members: the members' servers and names, in order. files: the members' configs and secrets.
 
     image: the members'. tool_image: restic. agent_image: Python. store_image: restic's REST server.
-    store_host: the server of a directory repository. schedule, verify: lists of numbers (settings/cron.py).
+    store_host: the server of a directory repository. schedule, verify: when backups and restore tests run, as
+    cron fields that are lists of numbers.
     password: the repository's configured password; former: the one last deployed. Without either, one is
     generated. figures: whether to write metrics.
     authority: the CA certificate with which the agents verify the members.

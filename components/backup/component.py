@@ -81,6 +81,7 @@ class Backup(pulumi.ComponentResource):
         after: Sequence[pulumi.Resource],
         former: pulumi.Input[str | None] = None,
     ) -> RepositoryPassword:
+        """Declare one step of a password change: `add` before the agents restart with it, `retire` after."""
         repository, ssh = self._repository, [host.ssh for host in self._args.hosts]
         args = RepositoryPasswordArgs(
             ssh=ssh, step=step, password=repository.password, place=repository.place(), former=former

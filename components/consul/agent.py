@@ -125,6 +125,7 @@ class ConsulAgent(pulumi.ComponentResource):
     def _restart_check(
         self, spec: SwarmServiceArgs, issued: Certificate, before: Sequence[pulumi.Resource]
     ) -> ServerRestartCheck:
+        """Declare the check that the other Consul servers keep their quorum while this one restarts."""
         args, host = self._args, self._host
         return ServerRestartCheck(
             f"{self._name}-leeway",

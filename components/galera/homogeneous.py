@@ -143,6 +143,10 @@ class HomogeneousGalera(pulumi.ComponentResource):
         self.register_outputs({"cluster_uuid": self.cluster_uuid, "size": self.size})
 
     def _add_members(self, engines: Sequence[pulumi.Resource]) -> None:
+        """Declare the services, and for each place its node label (`MemberSeat`) and its readiness check.
+
+        The first place also gets the initial bootstrap (`ClusterBirth`).
+        """
         self.synced = []
         services = self.services = dict[str, SwarmService]()
         bootstrap: ClusterBirth | None = None
@@ -204,7 +208,10 @@ class HomogeneousGalera(pulumi.ComponentResource):
         )
 
     def _copies_check(self) -> MemberCopies:
-        """Declared with persistent storage too, since a change to it restarts ephemeral members."""
+        """Declare the check that other members have the data before ephemeral members restart.
+
+        It is declared with persistent storage too, since a change to that restarts ephemeral members.
+        """
         args = self._args
         restarts = args.ephemeral.restarts(*map(self._spec, args.services)) if args.ephemeral else False
         check = MemberCopiesArgs(service=args.services[0].service, members=self._volumes(), restarts=restarts)
@@ -320,9 +327,9 @@ class HomogeneousGalera(pulumi.ComponentResource):
         )
 
     def _renewals(self) -> list[pulumi.Input[str]]:
-        """Return the certificate renewals.
+        """Return the certificates' expiry dates, as triggers of the readiness checks.
 
-        They restart nothing but let rejected members rejoin, so recheck readiness.
+        A renewal restarts nothing, but lets rejected members rejoin.
         """
         tls, etcd = self._args.cluster.tls, self._args.etcd
         return [*tls.triggers, *([etcd.ends] if etcd else [])] if tls else []

@@ -29,7 +29,8 @@ _SCRIPTS = Path(__file__).resolve().parents[2] / "services" / "galera"
 _FOLDERS = ("bootstrap", "election", "events", "peers", "routing", "server", "supervision", "transfer")
 #: The entrypoint of members that have backups.
 _BACKUP_ENTRYPOINT = _SCRIPTS.parent / "backup" / "member" / "beside"
-#: The script that validates a configuration. It is not shipped to members, so editing it restarts none.
+#: The script that validates a configuration. It is not shipped to members, so even a change of its code
+#: restarts none.
 TRIAL = "trial"
 
 

@@ -125,6 +125,7 @@ class Galera(pulumi.ComponentResource):
         return names.index(member) if member in names else None
 
     def _engine(self, index: int, before: Sequence[pulumi.Input[pulumi.Resource]]) -> EngineSettings:
+        """Apply Docker's settings on the member's server, which may restart the daemon and so the member."""
         host = self._args.hosts[index]
         return EngineSettings(
             host.hostname, host.engine, pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, *before])

@@ -18,7 +18,7 @@ _VALUES_OF_TYPE = {"lvm-btrfs": "btrfs"}
 
 
 def disk_check(plan: DiskPlan, ordered_gb: Sequence[int] = ()) -> Part:
-    """Return a read-only step that classifies the disk and refuses a foreign one, before anything is touched.
+    """Return the step that classifies the disk and refuses a foreign one. It writes to no disk.
 
     It sets `disk` and `disk_state`: `none` (the plan has no disk), `mounted` (already set up), `ours` (has
     our filesystem), `interrupted` (our formatting did not finish) or `blank`.

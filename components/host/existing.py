@@ -1,4 +1,8 @@
-"""The parts of host preparation that differ on an existing server (`HostPlan.existing`)."""
+"""The parts of host preparation that differ on an existing server (`HostPlan.existing`).
+
+An existing server is one that the user has listed instead of ordering it. Packages that are added there are
+noted, so that they can be removed when the stack leaves.
+"""
 
 from dataclasses import replace
 

@@ -98,7 +98,7 @@ class ExistingPlan:
 
 @dataclass(frozen=True, kw_only=True)
 class HostPlan:
-    """Everything host preparation does, the same for each server of a stack.
+    """Everything that host preparation does on one server.
 
     `system_update` upgrades the distribution's packages once, at the first preparation; later runs never do,
     since an upgrade of the engine would restart the containers of every server at the same time.

@@ -1,4 +1,4 @@
-"""The complete scripts that run on a host: preparation, Docker's settings, /etc/hosts and image pulls."""
+"""The complete scripts that run on a host: preparation, Docker's settings, /etc/hosts, images, volumes."""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,4 @@
-"""OS updates after the first preparation: what automatic updates may not do, and the scripts of `patch`."""
+"""OS updates after the first preparation: limits for automatic ones, and `galera-swarm patch`."""
 
 from typing import Literal
 

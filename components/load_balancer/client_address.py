@@ -3,6 +3,9 @@
 The members' is services/galera/routing/balancers.sh.
 
 Members need no setting for it, so switching it restarts only the load balancers.
+
+With it, HAProxy passes each client's address to the members in a PROXY header. Members accept that header
+only from an address whose health checks carry a hash of that address and a shared token.
 """
 
 import hashlib

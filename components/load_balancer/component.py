@@ -88,7 +88,9 @@ class LoadBalancer(pulumi.ComponentResource):
     serving: list[ServingBalancer]
     """The readiness checks, in the order of the servers."""
     restarted: list[ServingBalancer]
-    """What other services wait for. A port stays closed much longer while Docker starts other containers."""
+    """The last check of a rolling restart, for other services to wait for; empty in a new stack. A restarting
+    load balancer's port stays closed much longer while Docker starts other containers.
+    """
 
     def __init__(self, name: str, args: LoadBalancerArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(_TYPE, name, None, opts)

@@ -66,7 +66,7 @@ class BalancerPlan:
     members: their number. There are spare slots, so that a scale-up need not change the configuration.
     image: HAProxy's, as configured. reader_balance: as `loadBalancer.readerBalance`.
     wan: whether the members are in several datacenters. client_address: as `loadBalancer.clientAddress`.
-    tolerant: as `database.failureDetection`.
+    tolerant: `database.failureDetection` is not `fast`.
     idle_seconds: how long the members keep an idle connection, if configured.
     """
 

@@ -21,7 +21,7 @@ PAGE_PORT, ALERTS_PORT, MEMBERS_PORT, SERVER_PORT = 9090, 9093, 9104, 9100
 #: User of Prometheus' page.
 PAGE_USER = "admin"
 
-#: Files inside Prometheus' container.
+#: #: Files inside Prometheus' container. Each *_WORD holds a password or token.
 CONFIG, PAGE_ACCESS = "/etc/prometheus/prometheus.yml", "/run/secrets/monitoring_page_access"
 PAGE_WORD = "/run/secrets/monitoring_page_password"
 STATS_WORD = "/run/secrets/monitoring_stats_password"
@@ -191,9 +191,9 @@ def _through(exporter: str, targets: Sequence[Target]) -> dict[str, Any]:
 
 
 def _consistency(targets: Targets) -> dict[str, Any]:
-    """Return the scrape job for the members' own metrics about lost votes and long DDL.
+    """Return the scrape job for the metrics that each member serves itself, such as lost votes and long DDL.
 
-    It labels its metrics with its own name.
+    A member sets the label `instance` to its own name, which `honor_labels` keeps.
     """
     found = {"names": [targets.members_alias], "type": "A", "port": HEALTH_PORT, "refresh_interval": "15s"}
     return {

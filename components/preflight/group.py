@@ -1,4 +1,8 @@
-"""Preflight checks that compare the reachable servers with each other and with the stack's records."""
+"""Preflight checks that compare the reachable servers with each other and with the stack's records.
+
+A server is claimed if it has the file by which the stack marks it as its own, with the recorded ID. Any other
+listed server is new, and gets every check. `thorough`, as for `galera-swarm doctor`, checks all servers.
+"""
 
 import hashlib
 import json

@@ -3,6 +3,9 @@
 The quorum guard refuses to replace a majority. It ignores a machine only if that machine is gone, and the
 operator has made both the swarm and the database continue without it. Before that, new empty members could
 let a survivor bootstrap beside a cluster that is merely cut off.
+
+The staying servers are those that the stack keeps. One reports the fact `voter`, the swarm's managers, only
+while the swarm has a leader.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -17,7 +20,7 @@ _RUNBOOK = "docs/runbooks/servers.md"
 
 
 def has_only_staying_voters(staying: Sequence[Contact]) -> bool:
-    """Return False while the swarm has a leader, and counts on a manager that is not among these."""
+    """Return False if the swarm has a leader and still has a manager that is not among these servers."""
     nodes = {_swarm(server).get("NodeID") for server in staying}
     return all(voter in nodes for server in staying for voter in server.facts.all("voter"))
 

@@ -1,4 +1,8 @@
-"""The login with OpenSSH, which the Docker provider, the lock and `sql` use. The preflight uses paramiko."""
+"""The login with OpenSSH, which the Docker provider, the lock and `sql` use. The preflight uses paramiko.
+
+A tunnel sends all logins through one SSH connection, for a server whose firewall limits the rate of new ones
+(`limited_at`).
+"""
 
 import subprocess
 from dataclasses import replace

@@ -1,4 +1,8 @@
-"""Preflight checks of a single server's facts. They are pure functions, and contact nothing."""
+"""Preflight checks of a single server's facts. They are pure functions, and contact nothing.
+
+`facts` are the lines KEY VALUE that components/host/shell/facts.sh printed on the server. A server `is_new`
+until the stack has claimed it. A finding whose last argument is true is only a warning.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from ipaddress import IPv4Network, ip_address

@@ -1,4 +1,6 @@
-"""The binary log events that both agents read, as in MariaDB's "Replication Protocol" reference."""
+"""The binary log events that the backup and replication agents read, as in MariaDB's "Replication Protocol"
+reference.
+"""
 
 import re
 import struct

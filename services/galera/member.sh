@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # All of a member's scripts source this file. It defines the paths, the logging, and the functions for the
-# member's small state files, which their names call notes. It writes only to keep_dir and run_dir.
+# member's small state files, which their names call notes.
 #
 # Commands source this file in members of every release. So the names that they use must stay, among them say,
 # note, noted, note_durably, phase, program, pause, room_left, as_mysql and take_lock.

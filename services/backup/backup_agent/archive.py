@@ -8,6 +8,9 @@ whose member has those transactions fills it.
 The agent writes a marker before each snapshot (peers.py). It reveals GTIDs that the log has skipped since its
 last transaction (skips.py), and shows the next member whether its own numbers continue the archive. Snapshots
 are ordered by the cluster's GTID domain alone, so with foreign domains (gtid.py) they overlap by a marker.
+
+The notebook is the agents' shared table (notebook.py). A marker is a write with a random token, which can be
+found in every member's log. A `line` is a timeline, within which a GTID is unique (timeline.py).
 """
 
 from contextlib import suppress

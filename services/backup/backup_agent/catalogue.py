@@ -16,6 +16,9 @@ Snapshots are ordered by their dates, unless a clock was wrong: an `end`, `logs`
 snapshot with a later date has the tag `rank`, a number above that date, and is ordered by it.
 
 Earlier releases added the tags of `end` to the `full` snapshot itself.
+
+`line` is the timeline within which a GTID is unique. A foreign domain holds transactions that came by
+asynchronous replication.
 """
 
 import json

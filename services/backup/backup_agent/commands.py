@@ -8,6 +8,10 @@ do look JOB BYTE            its state, and its output from that byte on
 do ask QUESTION [WORD...]   answer at once
 
 With `--source` as the first word, a job or a question reads the repository of `backup.restoreFrom`.
+
+The container itself uses `do serve ROLE` (agent, prover, room or uploads; see ../agent), `do stopped` at its
+end, and `do run JOB` for the process of a started job. `prove` is a restore test, `fetch` prepares a full
+restore, and `extract` is a partial restore.
 """
 
 import json

@@ -1,4 +1,9 @@
-"""An agent's background work: scheduled backups and restore tests, log archiving and metrics."""
+"""An agent's background work: scheduled backups and restore tests, log archiving and metrics.
+
+Every member has an agent, and all choose the same member for a job, whose turn it then is. `notes` are the
+rows of their shared table, such as `full` (the last backup), `proof` (the last restore test that passed) and
+`born` (when backups were enabled); notebook.py lists them.
+"""
 
 import shutil
 import threading

@@ -3,6 +3,8 @@
 Every DDL statement takes a number, and is then either logged or skipped. If the members ran as many
 statements as a round's files have skips and logged DDL, no number is left for an unlogged write of rows.
 The count cannot distinguish DDL without effect from DDL with sql_log_bin=0.
+
+A round is one pass of the archiver, from one rotation of the log to the next.
 """
 
 from collections.abc import Sequence

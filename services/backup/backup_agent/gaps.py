@@ -1,4 +1,8 @@
-"""Where the archived binary log lacks transactions, and which of a member's log files hold them."""
+"""Where the archived binary log lacks transactions, and which of a member's log files hold them.
+
+Transactions are named by their GTID's sequence number. A timeline (`line`) is a history within which these
+are unique. Foreign domains hold transactions that came by asynchronous replication.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -1,4 +1,9 @@
-"""The health of the backups, for `galera-swarm status` and for Prometheus."""
+"""The health of the backups, for `galera-swarm status` and for Prometheus.
+
+It is judged from `notes`, the rows of the agents' shared table (notebook.py). `born` is when backups were
+enabled, `place` when the repository was found, and `full` the last backup. The last restore test passed
+(`proof`), failed (`unproven`), lacked space (`untested`) or left tables out (`partial`).
+"""
 
 from collections.abc import Sequence
 from typing import NamedTuple

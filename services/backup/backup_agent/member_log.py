@@ -1,4 +1,8 @@
-"""The binary log of an agent's own member, and how its files become snapshots."""
+"""The binary log of an agent's own member, and how its files become snapshots.
+
+A file may skip GTIDs that only other members have logged. It is checked for that before it is saved, and a
+completed copy then takes its place (skips.py). Transactions are named by their GTID's sequence number.
+"""
 
 import functools
 import re
@@ -131,7 +135,7 @@ class MemberLog:
 
     def _hidden_after(self, number: int) -> Skip | None:
         """Return the unlogged writes whose numbers a bootstrap has used again (record_last_gtid in
-        galera/state.sh).
+        services/galera/election/state.sh).
         """
         noted = text_of(self._agent.config.data_dir / "galera-swarm-bootstraps")
         for at, last in re.findall(rf"(\d+) {self._line.domain}-\d+-(\d+)", noted):

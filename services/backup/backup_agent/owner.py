@@ -4,6 +4,9 @@ Only the owner writes to it and prunes it; any may restore from it.
 
 The `owner` snapshot with the highest `turn` names the cluster's UUID and the SWITCH of its timelines. Either
 identifies it: the UUID outlasts a time without backups, and SWITCH a cluster that its stack had to recreate.
+
+`turn` counts the changes of owner. SWITCH is a random ID that a stack renews whenever backups are enabled. It
+ends the name of each timeline (`line`), which has the form ID.DOMAIN[.MEMBER@START].SWITCH.
 """
 
 from .catalogue import Backup, Catalogue, Owner

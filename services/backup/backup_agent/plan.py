@@ -1,4 +1,9 @@
-"""Plans a restore: the backup to begin with, and the archived logs that take it to the target."""
+"""Plans a restore: the backup to begin with, and the archived logs that take it to the target.
+
+A log holds the transactions first+1 to last of one timeline (`line`), within which a GTID is unique. `rank`
+orders entries as they were written. Foreign transactions came by asynchronous replication, and have their own
+GTID domains.
+"""
 
 import time
 from dataclasses import dataclass

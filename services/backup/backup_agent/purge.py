@@ -1,4 +1,8 @@
-"""Purges the member's archived binary log before it expires, if it is about to fill the disk."""
+"""Purges the member's archived binary log before it expires, if it is about to fill the disk.
+
+It purges nothing while the agents' shared table shows a gap in the archive (`gap`, `missing`), members whose
+GTIDs differ (`apart`), a running backup (`job`), or a failed restore test (`unproven`).
+"""
 
 import shutil
 

@@ -4,6 +4,9 @@ Reads take no lock, so they also work on a full disk or with read-only keys; the
 agents from pruning meanwhile. Backups and the archive take only shared locks. An agent takes the exclusive
 lock only while it holds the claim `tidy`. So the holder of that claim knows that any agent's exclusive lock
 is stale, and need not wait the half hour after which restic assumes so.
+
+A claim is an expiring lock in the notebook, the agents' shared table. `place` names the repository's
+location, and `switch` is a random ID that the stack renews whenever backups are enabled.
 """
 
 import json

@@ -6,6 +6,9 @@ In the volume's .galera-swarm:
   restore/asked    the target as it was asked for
   restore/aside    when the old data went aside restore/swapped  how this member has made room: first | other
   before-restore/TIME   the old data, for a day at least
+
+`fetch` prepares the data on one member, the `first`. `swap` then puts every member's data aside. The first
+bootstraps from the restored data, and the others receive it by SST. `settle` cleans up.
 """
 
 import os

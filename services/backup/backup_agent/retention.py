@@ -1,4 +1,9 @@
-"""The retention policy: which snapshots may be removed."""
+"""The retention policy: which snapshots may be removed.
+
+A route is a backup with the archived logs that follow it without a gap. `rank` orders entries as they were
+written, whatever their dates. A part is a snapshot that belongs to a backup, such as a test's result
+(`proof`).
+"""
 
 import time
 from collections.abc import Sequence

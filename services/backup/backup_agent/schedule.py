@@ -1,4 +1,9 @@
-"""Decides when a backup or a restore test is due, and which member runs it."""
+"""Decides when a backup or a restore test is due, and which member runs it.
+
+`Notes` are the rows of the agents' shared table (notebook.py). `born` is when backups were enabled, `line`
+when the GTID timeline began, and `full` the last backup; `gap` and `due` ask for one. The last restore test
+passed (`proof`), failed (`unproven`) or lacked space (`untested`). A claim is a row that serves as a lock.
+"""
 
 import time
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,8 @@
 """Selects the transactions of the archived binary log that a restore replays.
 
-All members log the cluster's and foreign transactions in one order. So a foreign transaction is placed by the
-cluster's transaction before it. Its own number only matters between two of those, where files overlap.
+Foreign transactions came by asynchronous replication, and keep their source's GTIDs. All members log them and
+the cluster's own in one order. So a foreign transaction is placed by the cluster's transaction before it. Its
+own number only matters between two of those, where files overlap.
 
 A transaction carries its session's time, which `SET timestamp` or another server's clock can make anything.
 One whose time cannot be true is placed by its neighbours, and by when its file was last written.

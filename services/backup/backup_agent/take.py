@@ -1,4 +1,9 @@
-"""A full backup of this agent's member. `line` is the GTID timeline that it belongs to (timeline.py)."""
+"""A full backup of this agent's member. `line` is the GTID timeline that it belongs to (timeline.py).
+
+It is saved as three snapshots: `full` (the data), `end` (its position, which completes it) and `rows`
+(checksums for the restore test). Foreign GTIDs are those of transactions that came by asynchronous
+replication.
+"""
 
 import glob
 import threading

@@ -9,6 +9,9 @@ After a crash, members may also give one transaction different GTIDs (peers.py).
 new timeline, which costs a backup. Where that fails, each member's snapshots have their own timeline.
 
 SWITCH changes whenever backups are enabled, since nothing was logged while they were off.
+
+In the notebook, the agents' shared table, the row `line` holds ID. The row `apart` exists while each member
+has its own timeline, and `tried` names the server version with which aligning has failed.
 """
 
 from contextlib import suppress

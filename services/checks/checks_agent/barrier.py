@@ -3,7 +3,8 @@
 Galera runs DDL in total order: on each member everything before it has committed, and nothing after it can.
 So one session on each member locks a table name, and a DROP TABLE IF EXISTS of that name (no such table
 exists) stops there. A second session sees it wait and opens its snapshot, and a third then ends the first.
-Both wait inside the server, so the pause includes no round trip to this machine and has a limit there.
+The code calls that name the gate, and that statement the marker. Both sessions wait inside the server, so the
+pause includes no round trip to this machine and has a limit there.
 """
 
 import secrets

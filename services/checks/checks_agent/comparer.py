@@ -1,4 +1,8 @@
-"""Schedules the comparisons, and keeps their cost to a small share of the members' time."""
+"""Schedules the comparisons, and keeps their cost to a small share of the members' time.
+
+The members' schemas and rows are compared with each other. A turn does what is due of both. The stored count
+`starts` shows how many agents in a row have died in their first turn, as for lack of memory.
+"""
 
 import os
 import time

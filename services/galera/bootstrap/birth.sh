@@ -10,6 +10,8 @@
 #   newborn.tmp/  being built; a restart discards it         newborn/  complete, being moved into place
 #   born          the permit that was used
 # In the data directory, galera-swarm-birth has the permit that created the data; an SST removes it.
+#
+# The last three functions load and update the time zone tables, which they may do at any start.
 
 # Copies an unused bootstrap permit from the volume to run_dir, or records there that none exists.
 load_permit() {

@@ -1,6 +1,10 @@
 # shellcheck shell=bash
 # Several rules use these tests of a member's answer.
 # They read self, answered, known and field, which decide.sh describes.
+#
+# An answer is a member's report of its state, and field[MEMBER.KEY] is one of its values. `data` is position
+# (usable, at uuid:seqno), foreign (never in a cluster), lost (without a position), null (unusable), none or
+# unknown. `discard` and `consent` are the operator's overrides, and "-" is an empty value.
 
 # Returns 0 if the operator has discarded the data that the member holds now.
 _is_discarded() { # MEMBER

@@ -1,6 +1,10 @@
 # shellcheck shell=bash
 # Rule 1: if a member is Primary, join it, unless that would lose data or connect two clusters.
 # The rule reads self, waited, answered and field. decide.sh describes them, and what a rule returns.
+#
+# To park is to run no server until another member or the operator acts; a wait ends by itself; _hold_
+# functions do either. A lineage lists the seqnos at which a cluster was bootstrapped again, and so shows
+# where two histories fork.
 
 _rule_join_primary() {
     local member lineage=- discard=""

@@ -3,6 +3,9 @@
 # report their positions before an election.
 # The rules read self, absent, answered, known, conflict and field. decide.sh describes them, and what a rule
 # returns.
+#
+# A view is the list of a Primary component's members. To park is to run no server until another member or the
+# operator acts. The operator declares a member absent if it is permanently gone.
 
 # Finds the newest view with a member that is not declared absent, and sets the two named variables:
 #   VIEW      "UUID:SEQNO MEMBER...", for the verdict; unchanged if no member knows a view

@@ -5,6 +5,9 @@
 # Members that were in one component share all points up to that time. A long lineage keeps its oldest and
 # newest points; SEQNO/0 replaces the points in between, with the seqno of the first one omitted.
 # The file `lineage` stores it. After a bootstrap, a second line holds the previous lineage.
+#
+# To promote is to make a component without quorum Primary by hand. Either event reuses the seqnos after
+# SEQNO, so data beyond a point that it does not share has diverged. ID is random.
 
 lineage_end_points=24 # A long lineage keeps this many points at each end.
 

@@ -1,6 +1,10 @@
 # shellcheck shell=bash
 # Rules 2 to 6: no member is Primary, but this member cannot take part in an election, or not yet.
 # The rules read self, answered and field. decide.sh describes them, and what a rule returns.
+#
+# To park is to run no server until another member or the operator acts; a wait ends by itself. A member's
+# `data` is position (usable), foreign (never in a cluster), lost (without a position), null (unusable), none
+# or unknown. The phase and verdict `birth` mean the initial bootstrap.
 
 # Rule 2. A peer that is changing its state may be Primary in a moment, or report a higher position.
 _rule_wait_for_changing_peers() {

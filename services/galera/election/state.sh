@@ -2,8 +2,10 @@
 # Determines what this member's volume holds, and the data's position. docs/explanation/recovery.md lists the
 # states.
 #
-# find_state sets data, uuid, seqno, safe and flaw (see decide.sh). If the data is unknown, it also sets
-# unknown_reason.
+# find_state sets data, uuid, seqno, safe (safe_to_bootstrap) and flaw. `data` is position (usable, at
+# uuid:seqno), none, null (unusable), foreign (never in a cluster), lost (without a position), or unknown,
+# with unknown_reason. `flaw` is no, or why the data may not match its position: ddl, inconsistent, filled or
+# unfilled.
 #
 # Galera writes a zero UUID into grastate.dat during DDL, during a state transfer and after an inconsistency,
 # so that UUID alone proves nothing. mark_file says more. It is part of the data directory, so an SST or a

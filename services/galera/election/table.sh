@@ -3,6 +3,10 @@
 # Parses the input of decide.sh into the arrays known (members that answered), conflict (members that answered
 # with two epochs) and field (MEMBER.KEY), and has the predicates that the rules share. Like decide.sh, it has
 # no side effects.
+#
+# That input has one line for each member's answer, its report of its state. An epoch is a random id for one
+# run of a member, so two epochs mean two containers with one name. A lineage lists the seqnos at which a
+# cluster was bootstrapped again.
 
 readonly _uuid='[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'
 readonly _name='[A-Za-z0-9][A-Za-z0-9._-]*'

@@ -6,6 +6,9 @@
 # A vote is stored in the volume as MEMBER/EPOCH/ATTEMPT and never expires. It ends when the candidate
 # releases it, answers with another epoch or is no longer a candidate, when a member is Primary, or when the
 # operator declares the candidate absent.
+#
+# An epoch is a random id that a member renews whenever it recovers its position. An attempt is a random id
+# for one round of collecting votes. A member's answer is its report of its state, on one line (exchange.sh).
 
 read_vote() { read_note "$keep_dir/vote" -; }
 current_vote() { noted "$keep_dir/vote" -; }

@@ -10,6 +10,9 @@
 # SLAVESIDE_DISABLED, whatever the user specified. They then correct their copies from the register.
 #
 # These functions share the locals of events_loop, which events.sh describes.
+#
+# The session's temporary table galera_swarm_seen has each event's status at the last poll. It reveals a
+# change within the same second.
 
 readonly register=mysql.galera_swarm_events
 readonly max_catch_up=600   # A due time that was missed by more seconds is skipped, as after any downtime.

@@ -7,6 +7,10 @@
 #   request:  VERB CLUSTER MEMBER EPOCH TO_EPOCH ATTEMPT NONCE SIGNATURE    VERB: ask | vote | release | watch
 #   reply:    answer KEY=VALUE ...      (the line of decide.sh's table, with vote= and voted= of this member)
 #             SIGNATURE over NONCE and that line
+#
+# Every verb gets the member's answer, which is its state. `vote` also asks for its vote in a bootstrap
+# election, `release` ends that vote, and `watch` keeps the connection open for heartbeats. An epoch is a
+# random id that a member renews whenever it recovers its position.
 
 # A remembered address often belongs to a dead container, and every round of queries waits for it.
 readonly known_peer_connect_timeout=0.3

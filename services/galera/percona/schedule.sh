@@ -10,9 +10,10 @@ readonly local_events_sql="SELECT event_schema AS db, event_name AS name,
     REPLACE(status, 'REPLICA_SIDE_', 'SLAVESIDE_') AS status, UNIX_TIMESTAMP(last_altered) AS altered,
     COALESCE(UNIX_TIMESTAMP(CONVERT_TZ(last_executed, time_zone, '+00:00')), 0) AS ran FROM information_schema.events"
 
-# This works as for MariaDB, but a query builds the statements first. They are returned in hex, since names
-# may contain anything, and in the event's character set if that is latin1 or a utf8 variant; all others agree
-# on ASCII.
+# Prints SQL that either disables all locally enabled events (aside), or gives events the status that the
+# cluster's register has for them (as-registered). The timestamp `since` makes a missed due time fire at once.
+# A query builds the statements, which are returned in hex, since names may contain anything, and in the
+# event's character set if that is latin1 or a utf8 variant; all others agree on ASCII.
 alter_events() { # aside | as-registered
     local which="e.status = 'ENABLED'" wanted="'DISABLE ON SLAVE'" tag since client connection hex
     if [[ $1 == as-registered ]]; then

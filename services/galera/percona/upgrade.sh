@@ -1,5 +1,6 @@
 # shellcheck shell=bash
-# MySQL 8 upgrades its system tables itself, before it accepts clients.
+# Replaces MariaDB's upgrade.sh, which runs mariadb-upgrade. MySQL 8 upgrades its system tables itself, before
+# it accepts clients.
 
 check_system_tables() { :; }
 upgrade_tables_until_done() { :; }

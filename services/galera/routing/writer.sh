@@ -1,6 +1,7 @@
 # shellcheck shell=bash
-# Chooses the writer, so that all load balancers send writes to the same member without coordinating, and
-# answers their health checks.
+# All load balancers send writes to one member, the writer, without coordinating. This file orders the members
+# for that role and records the load balancers' health checks. claim.sh takes the role, and lb-health answers
+# the checks.
 #
 # The writer is the oldest member of the current view that can serve clients. The view's ids, which all
 # members share, contain the time of joining, so no election is needed, and a returning member comes last.

@@ -2,6 +2,9 @@
 # The whole cluster is read-only while the table mysql.galera_swarm_read_only exists: it replicates from
 # another server, or has handed over to its standby. Galera does not replicate read_only, so each member
 # follows the table itself, from its start on.
+#
+# read_only_table is that table's definition file. read_only_file exists while this script is the one that has
+# set read_only. It holds "starting" if the server started that way, and then "on".
 
 # The agents keep writing, and an upgrade's account exists on one member only.
 readonly privileged="mysql.global_priv WHERE User NOT LIKE 'galera\\_swarm%'

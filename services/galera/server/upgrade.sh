@@ -7,7 +7,8 @@
 # the server version that last created or checked it, and a marker table exists while an upgrade is
 # unfinished.
 #
-# The file `tables` in run_dir has the state for a rolling upgrade: "fit", "behind" or "failed TRIES REASON".
+# The file `tables` in run_dir has the state for a rolling upgrade: "fit" (no upgrade is needed), "behind"
+# (one is due or running) or "failed TRIES REASON".
 
 readonly upgrade_marker_table=galera_swarm_upgrade # It is in the database mysql.
 
@@ -28,7 +29,8 @@ check_system_tables() {
     if are_tables_current; then note "$run_dir/tables" fit; else note "$run_dir/tables" behind; fi
 }
 
-# This file makes the health check pass, and Swarm continue with the next member.
+# Writes `once_synced` if the tables are fit. That makes the container's health check pass, and Swarm continue
+# with the next member.
 record_synced() {
     local result
     read_note "$run_dir/tables" fit

@@ -2,6 +2,9 @@
 # Supervises a running server: completes the initial bootstrap, reports SST progress, truncates the log and
 # restarts an unresponsive server. It stops the server for an election if quorum cannot return, or if the
 # component that it is joining is no longer Primary.
+#
+# The file `step_down` tells the entrypoint that the server was stopped on purpose, so that the member decides
+# again whether to join or bootstrap. A member is parked while it runs no server and waits for that decision.
 
 . "${BASH_SOURCE[0]%/*}/eviction.sh"
 

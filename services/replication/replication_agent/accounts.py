@@ -177,7 +177,8 @@ def as_demoted(
 ) -> tuple[Account, Account]:
     """Return both accounts with READ_ONLY ADMIN in the form in which it has to be granted or revoked.
 
-    held: as in `Listing.demoted`; None unless the old account is demoted.
+    A read-only cluster demotes accounts: it replaces that privilege with the grant DEMOTED. held: which of
+    the two the old account really has; None unless it is demoted.
     """
     had, has = (READ_ONLY_ADMIN in account.privileges for account in (old, new))
     if has and not had and is_read_only:

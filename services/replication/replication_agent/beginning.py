@@ -1,4 +1,9 @@
-"""Decides whether replication begins, and how: with a copy, or from this cluster's handover to the source."""
+"""Decides whether replication begins, and how: with a copy, or from this cluster's handover to the source.
+
+A cutover away from this cluster makes it read-only (fences it), and leaves a random token here. If the
+configured source is the stack that recorded that token, it already has this cluster's data, and no copy is
+needed. The phase `detached` means that this cluster's own cutover is over.
+"""
 
 import time
 

@@ -30,7 +30,7 @@ def listed(names: Iterable[str]) -> str:
 
 
 def unfit_cluster(cluster: Cluster) -> Finding | None:
-    """Return whether the cluster cannot replicate from any source."""
+    """Return a finding if the cluster cannot replicate from any source."""
     if not cluster.is_mysql and cluster.version >= (10, 11):
         return None
     return Finding(

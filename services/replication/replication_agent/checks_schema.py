@@ -116,7 +116,7 @@ def _of_feature(schema: Schema, feature: str, names: list[str]) -> Finding:
 
 
 def _rebuild(schema: Schema, what: str, names: list[str], fix: Callable[[Shape], str]) -> Finding:
-    """Return a new engine or a numbered key. MariaDB refuses both for a system-versioned table."""
+    """Return the finding for tables that need InnoDB or a key. Versioned ones must be replaced."""
     text = f"{what}: {listed(names)}."
     if schema.is_galera:
         return Finding(f"{text} {_ON_GALERA}")

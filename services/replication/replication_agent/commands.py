@@ -1,4 +1,8 @@
-"""The agent's command line. All commands but `serve` work only on the holder (operations/replication)."""
+"""The agent's command line, which operations/replication calls.
+
+All commands but `serve` work only on the holder, the one agent whose member replicates. The phase goes from
+copying through following, cutover and opening to detached, in which the cluster takes the writes.
+"""
 
 import os
 import sys

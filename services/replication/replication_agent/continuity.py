@@ -1,8 +1,9 @@
 """Notices a source that has lost transactions which the cluster has applied.
 
 After a power cut or a restored snapshot, the source gives their positions to new transactions, and soon
-accepts the cluster's position again. But each start of a server, and RESET MASTER, begins a marked binary log
-file. If such a file is newer than the cluster's last connection, it must not begin before its position.
+accepts the cluster's position again. But each start of a server, and RESET MASTER, begins a binary log file
+whose first event says so. If such a file is newer than the cluster's last connection, it must not begin
+before its position.
 """
 
 import struct
@@ -34,7 +35,11 @@ def newest_log(source: Server) -> LogFile | None:
 
 
 def require_continuity(source: Server, applied: Position, known: LogFile | None) -> LogFile | None:
-    """Raises StopError. known: the result at the last connection, or `newest_log` before the copy."""
+    """Return the source's newest log file, or raise StopError if the source has lost what was applied.
+
+    known: the result at the last connection, or `newest_log` before the copy. A file is given by its server's
+    id, its name, and when it was begun.
+    """
     newest = newest_log(source)
     if newest is None:
         _require_cluster_position(source, applied)

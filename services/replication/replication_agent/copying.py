@@ -277,10 +277,7 @@ class _Copy:
 
 
 def _empty_tables(source: Server, catalog: Catalog) -> list[Name]:
-    """Create the empty tables.
-
-    They are read first, since jobs drop and create scratch tables all the time.
-    """
+    """Return the tables without rows. They are read first, since jobs often recreate scratch tables."""
     found = []
     for table in catalog.tables.values():
         if table.size <= _ONE_PAGE and not source.rows(f"SELECT 1 FROM {table.every_row} LIMIT 1"):

@@ -2,6 +2,9 @@
 
 The phase `opening` is the commit point. If the command dies, the agent in charge undoes the phase
 `cutover` and completes the phase `opening`.
+
+The fence is what makes the source read-only. Its token is empty unless the source is a galera-swarm stack,
+which can later follow this cluster without a copy. The last phase is `detached`.
 """
 
 import time

@@ -1,4 +1,8 @@
-"""The agent's loop. Of all agents, one is the holder; the others keep their member from replicating."""
+"""The agent's loop.
+
+Each member has an agent. One of them, the holder, makes its member replicate from the source; the others keep
+theirs from replicating, and take over when the holder's member leaves the cluster.
+"""
 
 import signal
 import sys

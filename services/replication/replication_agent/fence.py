@@ -1,4 +1,9 @@
-"""Makes the source read-only for a cutover, and writable again if the cutover fails."""
+"""Makes the source read-only for a cutover, and writable again if the cutover fails.
+
+A `Fence` records that change. A galera-swarm source is read-only while its table READ_ONLY exists, and the
+fence has a random `token` that is left there. For any other source the token is empty, and `before` has each
+host's variables with their old values.
+"""
 
 import hashlib
 import secrets

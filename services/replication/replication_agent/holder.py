@@ -1,4 +1,8 @@
-"""The work of the one agent whose member replicates: check, copy, follow."""
+"""The work of the one agent whose member replicates: check, copy, follow.
+
+The stored phase is "" (not begun), copying, following, cutover (the source may be read-only), opening (the
+cutover is decided) or detached (the cluster takes the writes). A repair copies single tables again.
+"""
 
 import threading
 import time

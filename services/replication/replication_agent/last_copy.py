@@ -1,4 +1,8 @@
-"""Keeps a new copy from deleting data that the source cannot give back."""
+"""Keeps a new copy from deleting data that the source cannot give back.
+
+The table READ_ONLY exists on a stack that is a standby. The phase `detached` follows a cutover, which
+`handover` describes; `left_open` means that it was forced, and could not make the source read-only.
+"""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,7 @@
-"""Reports how a cutover has ended, after reading that back from the servers."""
+"""Reports how a cutover has ended, after reading that back from the servers.
+
+The fence is what made the source read-only. It has a token only if the source is a galera-swarm stack.
+"""
 
 from dataclasses import replace
 from functools import partial

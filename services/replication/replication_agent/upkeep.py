@@ -78,7 +78,10 @@ def begin_following(
 
 
 def history_of(source: Server) -> str:
-    """Changes when the source's positions begin to mean other transactions; empty where that is not known."""
+    """Return an id that changes when the source's positions begin to mean other transactions.
+
+    It is empty for a source that has no such id.
+    """
     if source.is_mysql:
         return source.variables["server_uuid"]
     with suppress(SqlError):

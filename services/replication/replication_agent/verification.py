@@ -1,4 +1,7 @@
-"""Compares every member with the source, and keeps the result up to date until a cutover."""
+"""Compares every member with the source, and keeps the result up to date until a cutover.
+
+The daemon restarts a stopped replica, so a comparison takes `Control` of the replica's threads from it.
+"""
 
 import time
 from collections.abc import Callable, Iterator

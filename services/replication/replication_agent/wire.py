@@ -1,7 +1,7 @@
 """Reads results and binary log events in the form in which the server sends them.
 
 PyMySQL takes several microseconds for a row, which would limit the speed of a copy, and it cannot read a
-binary log. This is the only module that uses its internals.
+binary log. So this module uses its internals.
 """
 
 import socket
