@@ -1,7 +1,8 @@
 """Checks that a service keeps its quorum, or a copy of its data, while one of its members restarts.
 
 Readiness checks hold a change back from the next member until all are healthy; this check guards the first.
-A repair changes none of its inputs, so the service repeats the check itself (`RestartCheck.repeat`).
+A repair (reverting a change made by hand) changes none of its inputs, so the service repeats the check itself
+(`RestartCheck.repeat`).
 """
 
 import os

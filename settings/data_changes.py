@@ -2,6 +2,8 @@
 
 A change that destroys data which the user evidently wants to keep is refused. Any other loss is announced, so
 that the preview names it and `galera-swarm up` asks. Changes of servers are judged in providers/topology.
+
+A `Loss` with a `remedy` is refused, and one without is only announced.
 """
 
 from collections.abc import Iterator

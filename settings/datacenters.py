@@ -1,4 +1,7 @@
-"""A cluster in several datacenters: the Galera segment of each, and whether a stack uses segments at all."""
+"""A cluster in several datacenters: the Galera segment of each, and whether a stack uses segments at all.
+
+A segment is Galera's group of nearby members: a write crosses to each other segment only once.
+"""
 
 import zlib
 from collections.abc import Mapping, Sequence

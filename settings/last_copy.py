@@ -66,7 +66,8 @@ class Verdict:
 def judge_restart(
     data: Iterable[Volatile], servers: Collection[str], *, unchecked: Collection[Kind] = ()
 ) -> Verdict:
-    """Judge a restart of containers on servers that may be down at the same time.
+    """Judge a restart of containers on servers that may be down at the same time. Data is lost if as many of
+    its servers restart as it has copies.
 
     unchecked: the kinds whose other copies the caller does not wait for, so that none of them counts.
     """

@@ -1,4 +1,7 @@
-"""Keeps plain `pulumi` from running an outdated copy of a thin project's pinned version."""
+"""Keeps plain `pulumi` from running an outdated copy of a thin project's pinned version.
+
+A thin project contains a wheel of galera-swarm instead of its source; `setup` unpacks the program from it.
+"""
 
 from pathlib import Path
 

@@ -72,7 +72,7 @@ def host_and_path(url: str) -> str:
 def _pagerduty(given: str) -> Receiver:
     """Build the receiver from the integration key, or the integration URL, which also names the region.
 
-    Else without a key.
+    For any other text, `routing_key` is empty.
     """
     found = re.fullmatch(rf"(?:(https?://[^/\s]+)/integration/)?({_ROUTING_KEY})(?(1)/enqueue)", given)
     server, key = found.groups() if found else (None, "")

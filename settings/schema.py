@@ -161,6 +161,7 @@ def field_at(path: Sequence[str | int]) -> FieldInfo | None:
 
 
 def _at(path: Sequence[str | int]) -> tuple[FieldInfo | None, Any]:
+    """Return the field and the type at a path; None for both if there is no such key."""
     field: FieldInfo | None = None
     annotation: Any = StackConfig
     for step in path:

@@ -68,7 +68,7 @@ class State:
         )
 
     def restart_key(self, server: str) -> str:
-        """Identifies the settings with which a server's Docker daemon was started."""
+        """Return a digest of the settings with which a server's Docker daemon was started."""
         return script_answer(str(self.all(":Command").get(f"{server}-settings", {}).get("stdout") or ""))
 
     @property

@@ -10,7 +10,7 @@ from settings import my_cnf
 
 
 def system_zone(text: str) -> str | None:
-    """Return the value of TZ for an option file; None if the file sets no zone, or an invalid one."""
+    """Return the value of TZ for an option file; None if it sets no zone, UTC, or an invalid one."""
     names = ("default_time_zone", "loose_default_time_zone")
     values = [
         option.value or ""

@@ -37,7 +37,7 @@ class Probe:
 def planned_probes(outputs: Outputs) -> list[Probe]:
     """Return the probes of each server's addresses, which run on the next server.
 
-    The virtual IP from two, since one may hold it.
+    The virtual IP is probed from two servers, since one of them may hold it.
     """
     servers, balancer = hosts(outputs), outputs.get("loadBalancer", {})
     homes = {member: name for name, host in servers.items() for member in host.members}

@@ -14,7 +14,10 @@ from tools.terminal.layout import Table
 
 @dataclass(frozen=True, kw_only=True)
 class AerospikeNow:
-    """A node's status. Without an answer, only its name and server are known."""
+    """A node's status. Without an answer, only its name and server are known.
+
+    to_move: the number of partitions that it still has to migrate.
+    """
 
     server: str
     node: str

@@ -1,4 +1,8 @@
-"""The age of the last backup and restore test, and how far the binary log is archived."""
+"""The age of the last backup and restore test, and how far the binary log is archived.
+
+The subjects (`what`) that are always shown are `backup`, `proof` (the restore test) and `log`. The states
+`late` and `failed` make the stack unhealthy; `none` means that there has been no first success yet.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

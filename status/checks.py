@@ -1,4 +1,7 @@
-"""Shows the report of the service `cluster-checks`: whether writes commit, and when rows were last equal."""
+"""Shows the report of the service `cluster-checks`: whether writes commit, and when rows were last equal.
+
+A report's `blind` says why it cannot check anything, and `blockage` describes writes that do not commit.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, replace

@@ -77,7 +77,7 @@ def _fails_elsewhere(service: str, now: StackNow, failed: Collection[str]) -> bo
 
 
 def without(report: Report, failures: Failures) -> Report:
-    """Return what remains to be explained once the failures are known."""
+    """Return the report without the failures and their consequences, which leaves the other problems."""
     now, outputs = report.now, report.outputs
     is_out = bool(now.members) and not now.serving
     managers = set(outputs.get("swarm", {}).get("managers", ()))

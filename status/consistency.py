@@ -1,4 +1,8 @@
-"""Differences between the members, and members that were voted out. Both make the stack unhealthy."""
+"""Differences between the members, and members that were voted out. Both make the stack unhealthy.
+
+Galera votes a member out when a transaction has another result there than on the majority. The member then
+rejoins by SST, and keeps a record (an incident) until the operator acknowledges it.
+"""
 
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime

@@ -1,4 +1,7 @@
-"""The status for a terminal: the members, one line for each service, and the verdict. It fits the screen."""
+"""The status for a terminal: the members, one line for each service, and the verdict. It fits the screen.
+
+A `Block` has several forms, from the longest to the shortest. `fit` picks the longest that there is room for.
+"""
 
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime

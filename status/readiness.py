@@ -1,4 +1,4 @@
-"""Judges from the live status whether every quorum is complete."""
+"""Judges from the live status whether every quorum is complete, before a server or a member is taken down."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -1,4 +1,7 @@
-"""The copy's progress, then the lag, of a cluster with `database.replicateFrom`."""
+"""The copy's progress, then the lag, of a cluster with `database.replicateFrom`.
+
+Every member has a replication agent, but only one of them, the holder, does the work; its report is shown.
+"""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,4 @@
-"""Lists the swarm's nodes and tasks if the status shows a sign of damage. A healthy stack is spared it."""
+"""Adds the swarm's nodes and tasks to the diagnosis, but only if the status shows a sign of damage."""
 
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress

@@ -1,4 +1,7 @@
-"""Warnings and remedies for tables that Galera replicates badly or not at all. The cluster is healthy."""
+"""Warnings and remedies for tables that Galera replicates badly or not at all. The cluster is healthy.
+
+The kinds are `engine` (not InnoDB), `key` (no primary key) and `late` (the member could not list them).
+"""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -1,4 +1,7 @@
-"""The last lines of `status`, `up` and `doctor` in a terminal: writes, problems, and the next command."""
+"""The last lines of `status`, `up` and `doctor` in a terminal: writes, problems, and the next command.
+
+A `Block` has several forms, from the longest to the shortest. Blocks with a lower rank get room first.
+"""
 
 from collections.abc import Sequence
 from functools import partial

@@ -1,6 +1,9 @@
 """A client for the backup agents of a deployed stack.
 
 A job keeps running in its container if the workstation disconnects, and the next command reattaches to it.
+
+Each member has an agent. `ask` runs a short query, and `run` a long job. `look` reports a job's state,
+`running` or its exit status, and its output from an offset.
 """
 
 import re

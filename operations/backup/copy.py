@@ -1,6 +1,8 @@
 """A second copy of the backup repository, pulled by restic on this machine.
 
 Nothing about the target reaches a server, and no program comes from one.
+
+After each complete copy, a small snapshot (the receipt) records its time and the source repository.
 """
 
 import json

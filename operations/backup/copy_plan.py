@@ -3,6 +3,9 @@
 Whoever controls a server can add snapshots with any tags to the first repository, so that retention would
 prefer them to real ones. Therefore the copy takes no backup that claims to be older than the last copy, or
 from the future, and it removes recent logs by their age alone.
+
+`source` is the stack's own ("first") repository. Snapshots are described by their tags: `at` is the time of
+the data, `logs` marks binary logs, and a backup's snapshots share its name (`name` or `of`).
 """
 
 import json

@@ -1,4 +1,8 @@
-"""Parses and formats the agents' list of the backups in the repository."""
+"""Parses and formats the agents' list of the backups in the repository.
+
+A backup's window is the binary log from it to the next backup. The notebook has one tab-separated row for
+each kind of event that the agents record; `proof` is the last restore test that passed.
+"""
 
 import json
 from collections.abc import Sequence

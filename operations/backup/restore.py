@@ -5,6 +5,9 @@ stays in each volume for a day, and then until a backup has succeeded. After an 
 resumes, without permanently lost members if `--absent` names them. But once a member has started on the
 restored data, clients may have written to it. Then the same command is a new restore, and only `--resume`
 finishes the earlier one.
+
+An agent's `swapped` state is empty before a restore, `begun` or `first` on the member that gets the restored
+data, and `other` on a member that has moved its data aside to receive an SST. `settle` clears it.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence

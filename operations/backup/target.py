@@ -1,4 +1,9 @@
-"""Turns the operator's restore target into a plan, with the help of the agents."""
+"""Turns the operator's restore target into a plan, with the help of the agents.
+
+The agents write a target as `@SECONDS`, a GTID, `backup` for the end of the backup itself, or `-` for the
+present. Their plan begins with `full ID` or `fault REASON`, and its last line has the time and the GTID at
+which it ends.
+"""
 
 import re
 from dataclasses import dataclass, replace

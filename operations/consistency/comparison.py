@@ -1,4 +1,8 @@
-"""Compares definitions and rows of the members, in rounds: first everything, then only what is undecided."""
+"""Compares definitions and rows of the members, in rounds: first everything, then only what is undecided.
+
+Each round opens snapshots on all members at the same position in the replication stream, so writes may
+continue. An item is undecided if, for example, DDL changed it during the round.
+"""
 
 import time
 from collections import Counter

@@ -1,4 +1,8 @@
-"""`galera-swarm resync` and `galera-swarm acknowledge`."""
+"""`galera-swarm resync` and `galera-swarm acknowledge`.
+
+An incident is a member's record that it lost an inconsistency vote or was resynced, and where its old data
+is. A member's `epoch` changes whenever it restarts.
+"""
 
 import re
 import shlex
@@ -159,7 +163,7 @@ def acknowledge(outputs: Outputs, name: str, *, delete_data: bool, confirm: Conf
 
 
 def due_incidents(answer: Answer, *, delete_data: bool) -> list[Incident]:
-    """Return the members that the command acts on.
+    """Return the incidents that the command acts on.
 
     Raises OperationError if it might delete the only copy of the data.
     """

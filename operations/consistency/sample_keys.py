@@ -1,4 +1,7 @@
-"""Finds a few primary keys of rows that differ, without fetching the table."""
+"""Finds a few primary keys of rows that differ, without fetching the table.
+
+It compares checksums of buckets of rows first, and then the rows of the buckets that differ.
+"""
 
 from collections.abc import Mapping
 from typing import Any

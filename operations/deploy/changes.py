@@ -265,7 +265,7 @@ def _listed(names: Sequence[str]) -> str:
 
 
 def _natural(name: str) -> list[tuple[int, str]]:
-    """Sorts db-2 before db-10."""
+    """Return a sort key that puts db-2 before db-10."""
     return [(int(part), "") if part.isdigit() else (-1, part) for part in re.split(r"(\d+)", name)]
 
 

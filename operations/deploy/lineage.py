@@ -1,4 +1,4 @@
-"""Decides whether a local state is up to date with the copy on the servers, newer, or outdated.
+"""Decides whether a local Pulumi state is up to date with the copy on the servers, newer, or outdated.
 
 Each copy has a `Version`, with the fingerprint of its state. A state in a directory keeps a list of the
 fingerprints that it has had, and is up to date if the servers' is among them: it may have moved on since,

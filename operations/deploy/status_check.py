@@ -32,7 +32,7 @@ class Verdict(NamedTuple):
 
 
 class StatusCheck:
-    """A context that starts the early check, and ends it if its result was not needed.
+    """A context that starts collecting the status, and stops if that result was not needed.
 
     In a terminal, it adds the state of the database to an error that leaves it.
     """

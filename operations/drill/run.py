@@ -1,4 +1,4 @@
-"""A whole drill: its database, its silence, the steps in order, and the cleanup after any end."""
+"""A whole drill: its database, its silence of alerts, the steps in order, and the cleanup after any end."""
 
 import secrets
 import signal

@@ -17,7 +17,8 @@ class Evidence:
     """One member's recovery state. phase: "unreachable" without an answer, with the reason in `why`.
 
     uuid, seqno: its position, as far as it is known. view: the members of its last Primary view.
-    data: what its volume holds, as the member names it ("position", "foreign", "none", …).
+    discard: the data that the operator has marked for deletion, if any. data: what its volume holds, as the
+    member names it ("position", "foreign", "none", …).
     flaw: "inconsistent" after a lost vote, or how a schema change was left
     (services/galera/election/decide.sh).
     """

@@ -1,6 +1,9 @@
 """The operator's overrides for a parked member: discard its data, or bootstrap from its position.
 
 An override names the data that was shown, so it has no effect on another cluster UUID or position.
+
+A parked member runs no database server, because it cannot start safely without a decision. The override that
+lets it bootstrap is called `consent`.
 """
 
 import shlex

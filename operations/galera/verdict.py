@@ -1,4 +1,4 @@
-"""Decides from the members' state which one may be promoted. No I/O."""
+"""Decides which member of a cluster without quorum may be promoted to Primary. No I/O."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

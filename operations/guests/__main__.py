@@ -1,8 +1,8 @@
-"""`python -m operations.guests left --stack NAME`: servers that carry the stack's mark, and that it has lost.
-`begin` asks for them before there is a state, and so without the engine.
+"""`python -m operations.guests left|begin --stack NAME`: a stack's cloud servers that its state lacks.
 
-Those that are on their way under its names are among them. Status 0: there are none. 3: these are billed, or
-will be, and `make down` does not know them.
+`begin` works from the config file alone, before there is a state. Pending orders under the stack's host names
+count too. Exit status 0: there are none. 1: the check failed. 3: these are billed, or will be, and `down`
+would not cancel them.
 """
 
 import argparse

@@ -42,7 +42,8 @@ def take_down(
     """Destroy the stack, then the sandbox if no other stack uses it. Raises ToolError.
 
     `confirm` is called when nothing else stands in the way, and raises ToolError to cancel. Existing servers
-    keep the stack's volumes unless `delete_data`.
+    keep the stack's volumes unless `delete_data`. `kept`: the user has stored the backups' password. `force`:
+    abandon a sandbox stack's state without destroying its resources.
     """
     stack, volumes, missing = EngineStack.open(name), list[str](), list[str]()
     if not _is_known(stack):

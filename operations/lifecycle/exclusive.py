@@ -1,4 +1,8 @@
-"""Wraps every command that changes a stack: takes the lock, checks the state, and stores its copy."""
+"""Wraps every command that changes a stack: takes the lock, checks the state, and stores its copy.
+
+The servers keep a copy of Pulumi's state. Its version shows whether the local state is outdated, because
+someone else has deployed since (operations/deploy/lineage.py).
+"""
 
 import json
 import os

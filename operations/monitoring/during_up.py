@@ -1,4 +1,4 @@
-"""`python -m operations.monitoring.during_up STACK`: planned work for as long as stdin is open.
+"""`python -m operations.monitoring.during_up STACK`: silences alerts for as long as stdin is open.
 
 `up` starts this (operations/deploy/silence.py), since it cannot use the project's packages itself.
 A line on stdin says that it has succeeded.

@@ -1,4 +1,4 @@
-"""Repairs our own accounts on one member. Only a creation is replicated: damage may be on one member."""
+"""Repairs our own accounts on one member. Damage may be local, so only a creation is replicated."""
 
 from collections.abc import Callable, Collection, Iterator
 

@@ -105,5 +105,5 @@ def is_idle(host: Host) -> bool:
 
 
 def serves(host: Host) -> bool:
-    """Return whether all its members are Synced."""
+    """Return whether all its members accept queries."""
     return all(query(host, service).serves for service in host.members.values())

@@ -24,7 +24,7 @@ from tools.progress import print_message
 
 _SECONDS = 80
 
-# Both read the public key from stdin and replace the file whole; the body of a key identifies it.
+# Both read the public key from stdin and replace authorized_keys whole; the body of a key identifies it.
 ADMIT = r"""
 set -eu
 umask 077

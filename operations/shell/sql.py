@@ -1,7 +1,8 @@
 """`sql`: the member's own SQL client, logged in as root over its Unix socket.
 
-The password is read inside the container. A statement travels through stdin, since it may hold a password
-and arguments are visible to every user of the server.
+The password is read inside the container, except for an interactive shell in this machine's own client. A
+statement travels through stdin, since it may hold a password and arguments are visible to every user of the
+server.
 """
 
 import io

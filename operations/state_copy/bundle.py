@@ -1,4 +1,8 @@
-"""The content of a state's copy, and how it is stored on a server (see docs/reference/formats.md)."""
+"""The content of a state's copy, and how it is stored on a server (see docs/reference/formats.md).
+
+A server has three files: `copy`, the encrypted bundle; `key`, which decrypts it; and `version`, in plain
+text, from which a workstation sees whether its own state is outdated.
+"""
 
 import gzip
 import json

@@ -1,4 +1,4 @@
-"""Writes a copy into the project. Whatever it replaces is kept in `.pulumi-state/replaced/`."""
+"""Restores the project from a copy of its state. What it replaces is kept in `.pulumi-state/replaced/`."""
 
 import json
 import time

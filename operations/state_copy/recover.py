@@ -1,4 +1,8 @@
-"""`recover-state`: finds the newest copy, and rebuilds the local state from it."""
+"""`recover-state`: finds the newest copy, and rebuilds the local state from it.
+
+Each `up` stores a copy of Pulumi's state, the stack file and their secrets (a bundle) on the servers. A
+"plain" run is one of Pulumi without `galera-swarm`: it marks that copy as outdated, but stores no new one.
+"""
 
 import base64
 import hashlib

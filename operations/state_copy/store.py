@@ -1,4 +1,4 @@
-"""Stores the copy on every server that answers, and in the backup repository."""
+"""Stores a copy of the stack's Pulumi state on every server that answers, and in the backup repository."""
 
 import json
 import sys

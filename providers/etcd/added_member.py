@@ -1,4 +1,7 @@
-"""Before an etcd member's first start, decides how it enters the cluster and writes its configuration."""
+"""Before an etcd member's first start, decides how it enters the cluster and writes its configuration.
+
+The `way` is `birth` (it founds a new cluster), `join` (it is added as a learner) or `keep` (it has data).
+"""
 
 import json
 import secrets

@@ -23,7 +23,7 @@ from providers.stateless import StatelessProvider, without_provider
 #: Seconds for a server to answer again after its session broke.
 RECONNECT_SECONDS = 20.0
 REFRESH_SECONDS = 5.0
-#: The interval between the writes that unblock a member (`_ask_the_others`), and their lease's lifetime.
+#: The interval between the writes that unblock a member (`_check_membership`), and their lease's lifetime.
 WRITE_ENTRY_SECONDS, LEASE_SECONDS = 10.0, 10
 
 

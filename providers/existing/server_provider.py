@@ -1,4 +1,8 @@
-"""The first resource on an existing server, and the last to be deleted: it undoes the host preparation."""
+"""The first resource on an existing server, and the last to be deleted: it undoes the host preparation.
+
+It claims the server with a file that names the stack, and records what was installed before (`before/`), so
+that the cleanup leaves that in place.
+"""
 
 import json
 import os

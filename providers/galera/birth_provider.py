@@ -1,4 +1,9 @@
-"""The initial bootstrap: checks that no member has data, lets one bootstrap, records the cluster UUID."""
+"""The initial bootstrap: checks that no member has data, lets one bootstrap, records the cluster UUID.
+
+A permit is a file in the first member's volume that lets it create the cluster; the offer is that permit with
+the init scripts. The volume records the permit as unused (`permit`), as having created the data (`made_by`),
+and as used up (`born`). `history` is the cluster UUID of a volume's data.
+"""
 
 import hashlib
 import json

@@ -1,4 +1,8 @@
-"""Inspects a running member: its wsrep status, its data size and the expected size of its cluster."""
+"""Inspects a running member: its wsrep status, its data size and the expected size of its cluster.
+
+A pinned service runs one member on one server (mode `ordered`). A shared service runs one on each server that
+has its label (mode `homogeneous`).
+"""
 
 import shlex
 from collections.abc import Mapping, Sequence

@@ -34,7 +34,7 @@ class Report:
 
 
 def parse_report(line: str) -> Report:
-    """Return a line of the log, with or without its prefix, or the content of the file `reason` or
+    """Parse a line of the log, with or without its prefix, or the content of the file `reason` or
     `incident`.
     """
     line = line.removeprefix(PREFIX).rstrip()

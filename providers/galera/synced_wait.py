@@ -1,4 +1,8 @@
-"""Waits for one member to become Synced, and reports its progress meanwhile."""
+"""Waits for one member to become Synced, and reports its progress meanwhile.
+
+With a `node_id`, the member is one task of a service that all members share, and that the swarm updates one
+task at a time (the `roll`).
+"""
 
 import time
 from collections.abc import Callable, Mapping

@@ -1,4 +1,8 @@
-"""Validates the members' image and configuration before any member receives them."""
+"""Validates the members' image and configuration before any member receives them.
+
+It also refuses an unsupported change of version, and a change of TLS while a member is unreachable. Before an
+upgrade to a newer release series, it makes sure that there is a backup.
+"""
 
 import sys
 from collections.abc import Mapping, Sequence

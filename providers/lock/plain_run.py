@@ -1,4 +1,7 @@
-"""Holds the stack's lock during a run of plain Pulumi, which no `galera-swarm` command has locked."""
+"""Holds the stack's lock during a run of plain Pulumi, which no `galera-swarm` command has locked.
+
+The servers keep a copy of the state. A plain run cannot renew that copy, so it marks it as outdated.
+"""
 
 import json
 import os

@@ -3,6 +3,10 @@
 The kernel releases it when the session ends, so a killed command leaves nothing behind. If the workstation
 goes silent instead, the session's script gives up after EXPIRY_SECONDS. No majority is needed, since the
 repair commands are for the time when there is none.
+
+The script (lock.sh) prints `ready`, and then either `held` if someone else has the lock, or `previous` with
+the last holder, followed by `locked` or `abandoned`. `abandoned` grants the lock too, but the last holder
+died while Pulumi ran. Both carry the version of this server's copy of the state.
 """
 
 import getpass

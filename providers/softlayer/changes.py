@@ -70,8 +70,8 @@ def refuse_mismatch(guest: Mapping[str, Any], wanted: GuestInputs) -> None:
 def apply(api: Api, guest_id: int, wanted: GuestInputs, fields: Collection[str]) -> None:
     """Bring the guest to its declaration. Sizes cost money, so they change only if `fields` names them.
 
-    Raises NotFoundError if the guest is gone, OwnershipError if the new name is taken, MismatchError if the
-    declaration needs a replacement, or the CloudError of a failing API.
+    Raises NotFoundError if the guest is gone, OwnershipError if the new name is taken, or the CloudError of a
+    failing API.
     """
     guest = read_guest(api, guest_id)
     if guest is None:

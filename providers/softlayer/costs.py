@@ -135,7 +135,7 @@ def _live(
 ) -> dict[str, Mapping[str, Any]]:
     """Return the stack's guests by host name.
 
-    Stacks of the same name share a mark, so host names are compared too.
+    Stacks of the same name share an ownership tag (`mark`), so host names are compared too.
     """
     names = moves.names.union((guest.hostname, guest.domain) for guest in guests)
     call = api.call if patiently else api.call_once

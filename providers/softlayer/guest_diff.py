@@ -26,7 +26,7 @@ class Effect(Enum):
 
 
 def _flavor_effect(old: str | None, new: str | None) -> Effect:
-    """Return a flavor can be exchanged within its family, as long as the boot disk stays."""
+    """Return the effect of changing the flavor: an update within its family, if the boot disk stays."""
     shapes = [FLAVOR.fullmatch(value or "") for value in (old, new)]
     if not shapes[0] or not shapes[1]:
         return Effect.REPLACE

@@ -144,7 +144,7 @@ class VirtualGuestProvider(CloudProvider):
         return UpdateResult({**wanted.to_props(), **_outputs(guest, wanted, _order_id(_olds))})
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Cancel the guest, if it has this stack's ownership tag. Succeeds if it is already gone."""
+        """Cancel the guest, if it has this stack's ownership tag (`mark`). Succeeds if it is already gone."""
         declared = GuestInputs.from_props(_props)
         api = self.connect(_props, declared.subject)
         for attempt in range(_CANCEL_ATTEMPTS):

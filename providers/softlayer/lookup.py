@@ -39,7 +39,11 @@ class Order:
 
 @dataclass(frozen=True)
 class Holders:
-    """The live guests of one name: with our ownership tag, without user data (so far), and all others."""
+    """The live guests of one name.
+
+    ours: with our ownership tag. unsigned: without user data so far, which is where an order carries that
+    tag. foreign: all others.
+    """
 
     ours: tuple[Mapping[str, Any], ...]
     unsigned: tuple[Mapping[str, Any], ...]

@@ -2,6 +2,9 @@
 
 The API has no idempotency token, so the name serves as one: look before ordering, order once, and search if
 the outcome is unknown (ADR 5). `_place` handles each outcome.
+
+A guest is ours if it has the stack's ownership tag (`mark`), which an order carries in its user data. A new
+guest may not show its user data yet (`unsigned`).
 """
 
 from __future__ import annotations

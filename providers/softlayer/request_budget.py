@@ -37,7 +37,8 @@ _LAYOUT = struct.Struct("=3d")
 class _Pace:
     """The state of the rate limit.
 
-    `due` is when the last granted request would go out at an even pace; times are monotonic.
+    `due` is when the last granted request would go out at an even pace, and `refused` is when the cloud last
+    refused one; times are monotonic.
     """
 
     per_second: float

@@ -72,9 +72,9 @@ def traces_of(api: Api, mark: str, names: Names, known: Collection[str]) -> Trac
 
 
 def second_state(cloud: Any, orders: Sequence[Mapping[str, Any]]) -> str:
-    """Return why an empty state must not place these orders: it would adopt running servers.
+    """Return why an empty state must not place these orders; empty if it may.
 
-    Empty if it may.
+    If the servers exist, another state already manages them, and this one would adopt them too.
     """
     mark, wanted = orders[0]["mark"], set(map(fqdn_of, orders))
     names = Names(prefix=orders[0]["hostname"].rpartition("-")[0], domain=orders[0]["domain"])

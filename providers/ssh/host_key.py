@@ -89,7 +89,7 @@ class HostKeyProvider(StatelessProvider):
         return UpdateResult(outs=outs)
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Keeps the recorded key even if the server presents another; only a replacement changes it."""
+        """Keep the recorded key even if the server presents another; only a replacement changes it."""
         try:
             _read_identity(_target(props, props.get("host_key")), REFRESH_PATIENCE_SECONDS)
         except SshError as exc:

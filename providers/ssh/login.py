@@ -84,9 +84,9 @@ class Login:
         )
 
     def tunnel_command(self, root: Path | None) -> tuple[str, ...]:
-        """Return a command that connects its stdin and stdout to sshd through the tunnel.
+        """Return a command that connects its stdin and stdout to sshd through the tunnel; empty without one.
 
-        The result is empty without one.
+        The tunnel is one shared SSH connection, through which each client logs in again (tunnel.py).
         """
         if not self.tunnel:
             return ()

@@ -11,7 +11,8 @@ _GONE = (" not found", "no such node", "no such service")  # removed between `ls
 
 
 def must_when_led(manager: Session, command: str, *, doing: str, timeout_seconds: float = 60.0) -> str:
-    """Run a command as `Session.must` does, but retry during an election. The command must be safe to repeat.
+    """Run a command as `Session.must` does, but retry during an election, or if a listed object has vanished.
+    The command must be safe to repeat.
 
     Raises CommandFailedError, with Docker's error if no leader was elected.
     """

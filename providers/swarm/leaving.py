@@ -1,4 +1,8 @@
-"""Removes a node gracefully: drain, demote, leave, wait until it is down, remove."""
+"""Removes a node gracefully: drain, demote, leave, remove.
+
+"Members" are the Galera members on the node. `silent_are_gone` means that unreachable servers were declared
+permanently lost, by the operator or because the whole stack is being destroyed.
+"""
 
 import sys
 from collections.abc import Mapping, Sequence
@@ -109,7 +113,10 @@ def _await_shutdown(server: Session) -> None:
 
 
 def _is_ready(leaver: Leaver) -> bool:
-    """Awaits its members' shutdown, outside the lock. False if unreachable; SwarmError if peers need it."""
+    """Wait for its members' shutdown, before the membership lock is taken.
+
+    Returns False if the server is unreachable. Raises SwarmError if its peers need it.
+    """
     try:
         with reach(leaver.ssh, PATIENCE_SECONDS) as server:
             _await_shutdown(server)

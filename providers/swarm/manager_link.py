@@ -59,7 +59,7 @@ def any_manager(
 
 @contextmanager
 def membership_lock(servers: Sequence[Mapping[str, Any]]) -> Iterator[None]:
-    """Allows one change of the swarm's membership at a time, across all processes.
+    """Allow one change of the swarm's membership at a time, across all processes.
 
     The lock is on the first manager by address, so that everyone picks the same one. If that server has left
     the swarm by the time the lock is granted, the next is used. The lock ends with the SSH session that holds

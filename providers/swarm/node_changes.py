@@ -1,4 +1,4 @@
-"""Changes of a node that a manager makes: labels, role, availability, removal."""
+"""Changes to a node, made through a manager: labels, role, availability, removal."""
 
 import shlex
 import time

@@ -67,7 +67,7 @@ def _too_expensive_in_fallback(
     *,
     patiently: bool,
 ) -> str | None:
-    """Repeats the check for each fallback datacenter, where prices may be higher.
+    """Repeat the check for each fallback datacenter, where prices may be higher.
 
     A datacenter that quotes no price accepts no order either.
     """

@@ -64,7 +64,7 @@ def _consul(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
 
 
 def _tls(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
-    """Return why the TLS mode cannot change.
+    """Return why the TLS mode cannot go straight between `none` and `required`.
 
     Members restart one at a time, so each must connect to changed and unchanged peers.
     """

@@ -51,9 +51,7 @@ class TopologySettledProvider(StatelessProvider):
         return UpdateResult(outs=without_provider(_news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Return all properties are inputs, including the per-service keys, and a refresh must keep
-        them all.
-        """
+        """Return all properties as inputs, so that a refresh keeps the per-service keys too."""
         return ReadResult(id_, outs=without_provider(props), inputs=without_provider(props))
 
 

@@ -1,4 +1,4 @@
-"""The decision behind the guard: how much each quorum would lose, as a pure function of topologies.
+"""The decision behind the topology guard: how much each quorum would lose, as a pure function of topologies.
 
 | Group of n, by the settled topology | passes | refused |
 | --- | --- | --- |

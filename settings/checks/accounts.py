@@ -125,7 +125,7 @@ def granted(context: Context) -> Iterator[Problem]:
 
 
 def privileges(key: str, grant: Grant, database: Database) -> list[Problem]:
-    """Yield the errors of a grant, or else its risks. `key` names the section that lists the privileges."""
+    """Return the errors of a grant, or else its risks. `key` names the section that lists the privileges."""
     errors = list(_invalid(key, grant, database.of_flavor))
     if errors or database.flavor != "mariadb" or not grants.is_object(grant.on):
         return errors

@@ -165,7 +165,9 @@ def _bucket_twice(endpoint: str, name: str, section: str) -> Iterator[Problem]:
 
 
 def unseen_password(context: Context) -> Iterator[Problem]:
-    """Refuse a confirmation that came with another stack's file, if the repository outlives this stack."""
+    """Refuse a `passwordStored` that was copied from another stack's file, if the repository outlives this
+    stack.
+    """
     backup = context.config.backup
     is_claimed = backup.enabled and backup.password_stored and backup.password is None
     if is_claimed and context.running == {} and (backup.to.kind == "s3" or context.listed):

@@ -40,7 +40,8 @@ class Context:
 class Check:
     """One check of the configuration.
 
-    `reads` lists the keys that it depends on. The check is skipped while one of them has a problem.
+    `reads` lists the keys that it depends on. The check is skipped while one of them has no known value: it
+    is invalid, misspelt or still encrypted.
     """
 
     reads: tuple[str, ...]

@@ -36,7 +36,7 @@ def one_datacenter(context: Context) -> Iterator[Problem]:
 
 
 def unaware(context: Context) -> Iterator[Problem]:
-    """Explain how to enable `datacenterAware`, which is never turned on automatically for a running stack."""
+    """Warn that a running stack lacks `datacenterAware`, which is never turned on automatically for it."""
     if context.kept_unaware and len(of_members(context.config)) > 1:
         text = (
             "the members are in several datacenters, but keep the timeouts and routing of a single one. Set"

@@ -1,4 +1,8 @@
-"""Checks of mode `homogeneous` and its member groups."""
+"""Checks of mode `homogeneous` and its member groups.
+
+In this mode one swarm service runs all members, which find each other through etcd. A group is a further
+service of the same cluster, on its own port.
+"""
 
 import re
 from collections.abc import Iterator

@@ -1,4 +1,7 @@
-"""Checks that the database fits into its server's memory, and the gcache onto its disk."""
+"""Checks that the database fits into its server's memory, and the gcache onto its disk.
+
+A carrier is a server with the number of members that it runs. The gcache is Galera's file of recent writes.
+"""
 
 from collections.abc import Iterator
 

@@ -132,9 +132,7 @@ class Settings:
 
     @property
     def first_name(self) -> str:
-        """Return the stack's name in its CAs, key file and ownership tags, which `pulumi stack rename`
-        leaves.
-        """
+        """Return the stack's name before any rename, which its CAs, key file and ownership tags keep."""
         return self.renamed_from or self.stack
 
     @property

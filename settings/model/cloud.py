@@ -33,7 +33,7 @@ class Cloud(Section):
     """Timeout of one API call."""
 
     order_doubt_seconds: Annotated[int, Field(ge=1, le=3600)] = 300
-    """How long to search for an order whose outcome is unknown before ordering again."""
+    """How long to search for an order whose outcome is unknown, before the run fails."""
 
     provision_timeout_minutes: Annotated[int, Field(ge=1, le=1440)] = 90
     """How long to wait for an ordered server."""
