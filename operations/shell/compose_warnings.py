@@ -5,6 +5,7 @@ import re
 import shlex
 import subprocess
 import sys
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -134,21 +135,52 @@ def warnings(compose: Mapping[str, Any], remarks: str, swarm: Swarm) -> Iterator
             *_needs_of_ipvs(service, swarm),
         ):
             yield f"service {name}: {text}"
+    yield from _split_volumes(compose, swarm)
 
 
-def _unplaced_volumes(service: Mapping[str, Any], volumes: Mapping[str, Any], swarm: Swarm) -> Iterator[str]:
-    deploy = service.get("deploy") or {}
-    constraints = (deploy.get("placement") or {}).get("constraints") or ()
-    if len(swarm.servers) == 1 or deploy.get("mode") == "global" or any(map(_PINNING.match, constraints)):
-        return
+def _local_volumes(service: Mapping[str, Any], volumes: Mapping[str, Any]) -> Iterator[str]:
     for mount in service.get("volumes") or ():
         volume = volumes.get(mount.get("source")) or {}
         is_local = volume.get("driver", "local") == "local" and not volume.get("driver_opts")
         if mount["type"] == "volume" and mount.get("source") and is_local:
+            yield mount["source"]
+
+
+def _place(service: Mapping[str, Any]) -> frozenset[str] | None:
+    """Return the constraints that bind it to servers; None if the swarm may move it."""
+    deploy = service.get("deploy") or {}
+    constraints = (deploy.get("placement") or {}).get("constraints") or ()
+    pinning = frozenset("".join(text.split()) for text in constraints if _PINNING.match(text))
+    return pinning if pinning or deploy.get("mode") == "global" else None
+
+
+def _pinning_advice(swarm: Swarm) -> str:
+    return (
+        "Give every service that uses it the same entry in deploy.placement.constraints:"
+        f" node.labels.{SERVER_LABEL}=={swarm.servers[0]}"
+    )
+
+
+def _unplaced_volumes(service: Mapping[str, Any], volumes: Mapping[str, Any], swarm: Swarm) -> Iterator[str]:
+    if len(swarm.servers) > 1 and _place(service) is None:
+        for volume in _local_volumes(service, volumes):
             yield (
-                f"each server has its own volume {mount['source']}, so the service finds it empty when it"
-                " runs on another server. Give every service that uses it the same entry in"
-                f" deploy.placement.constraints: node.labels.{SERVER_LABEL}=={swarm.servers[0]}"
+                f"each server has its own volume {volume}, so the service finds it empty when it runs on"
+                f" another server. {_pinning_advice(swarm)}"
+            )
+
+
+def _split_volumes(compose: Mapping[str, Any], swarm: Swarm) -> Iterator[str]:
+    users: dict[str, dict[str, frozenset[str]]] = defaultdict(dict)
+    for name, service in (compose.get("services") or {}).items():
+        if (place := _place(service)) is not None:
+            for volume in _local_volumes(service, compose.get("volumes") or {}):
+                users[volume][name] = place
+    for volume, places in users.items():
+        if len(swarm.servers) > 1 and len({*places.values()}) > 1:
+            yield (
+                f"volume {volume}: the services {', '.join(places)} are placed differently, and share its"
+                f" files only on the same server. {_pinning_advice(swarm)}"
             )
 
 
@@ -159,7 +191,7 @@ def _taken_names(
 
     A service can reach the stack's network only as an external one.
     """
-    for network, options in (service.get("networks") or {}).items():
+    for network, options in (service.get("networks") or {"default": None}).items():
         if (networks.get(network) or {}).get("external") == "true":
             aliases = options.get("aliases") or () if isinstance(options, dict) else ()
             for taken in sorted(swarm.names.intersection(map(str.lower, (name, *aliases)))):

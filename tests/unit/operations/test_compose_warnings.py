@@ -61,6 +61,28 @@ def test_warnings(service: str, more: dict[str, Any], expected: list[str]) -> No
     assert all(part in text for part, text in zip(expected, found, strict=True))
 
 
+def test_a_service_without_networks_is_on_the_default_network() -> None:
+    compose = {"services": {"load-balancer": {}}, "networks": {"default": {"external": "true"}}}
+    assert ["also called load-balancer" in text for text in warnings(compose, "", SWARM)] == [True]
+
+
+@pytest.mark.parametrize(
+    ("deploy", "is_split"),
+    [
+        ("placement: {constraints: [node.hostname == db-1, node.role==manager]}", False),
+        ("placement: {constraints: [node.hostname==db-1]}, mode: global", False),
+        ("placement: {constraints: [node.hostname==db-2]}", True),
+        ("mode: global", True),
+    ],
+)
+def test_services_that_share_a_volume_need_the_same_place(deploy: str, *, is_split: bool) -> None:
+    pinned = "placement: {constraints: [node.hostname==db-1]}"
+    services = f"php: {{{VOLUME}, deploy: {{{pinned}}}}}, web: {{{VOLUME}, deploy: {{{deploy}}}}}"
+    compose = yaml.load(f"services: {{{services}}}{OBJECTS}", yaml.BaseLoader)  # noqa: S506
+    found = [text.partition(" are ")[0] for text in warnings(compose, "", SWARM)]
+    assert found == ["volume site: the services php, web"] * is_split
+
+
 @pytest.mark.parametrize(
     ("line", "files"),
     [
