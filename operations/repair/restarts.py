@@ -12,6 +12,8 @@ from client.outputs import Outputs
 from client.stack import DeployedStack
 from components.host.engine import restart_script
 from operations.last_copy import volatile_data
+from providers.consul.agent_provider import ROLE_LABEL
+from providers.restart_check import Voters, is_forced
 from providers.ssh import SshError, connect
 from providers.swarm.docker_view import SERVER_LABEL
 from settings.last_copy import Kind, Volatile, judge_restart
@@ -28,6 +30,8 @@ _READY = """
 timeout 20 docker ps --filter health=healthy --filter health=none \
   --format '{{.Label "com.docker.swarm.service.name"}}'
 """
+#: For each quorum, the label of its voters' services.
+_VOTERS = {"etcd": ("galera-swarm.etcd", "etcd"), "Consul": (ROLE_LABEL, "server")}
 
 
 @dataclass
@@ -74,6 +78,8 @@ class Restarts:
             return obstacle
         if in_turn and not is_idle(host) and not all(map(serves, hosts(self.outputs).values())):
             return "run up again when all members are Synced"
+        if obstacle := self._quorum_obstacle(host):
+            return obstacle
         self._stopped[host.name] = {*_run(host, _READY).split()} & self._pinned_to(host)
         _run(host, restart_script(host.name))
         return ""
@@ -83,6 +89,25 @@ class Restarts:
         with suppress(SshError):
             return serves(host) and self._stopped[host.name] <= {*_run(host, _READY).split()}
         return False
+
+    def _quorum_obstacle(self, host: Host) -> str:
+        """Return which quorum needs its voter. A database that is down may need the restart more."""
+        servers = hosts(self.outputs).values()
+        for quorum, label in _VOTERS.items():
+            voters = {
+                service: server
+                for server in servers
+                for service in self._pinned_to(server)
+                if label in (self.services[service]["Spec"].get("Labels") or {}).items()
+            }
+            own = voters.keys() & self._pinned_to(host)
+            if not own or is_forced():
+                continue
+            health = {name: _runs(server, name) for name, server in voters.items()}
+            down = Voters(health=health).blocking(*own)
+            if down and any(server.members and serves(server) for server in servers):
+                return f"{quorum} would lose its quorum; bring back {', '.join(down)}, and run up again"
+        return ""
 
     def _pinned_to(self, host: Host) -> set[str]:
         """Return the services that are pinned to a server. The swarm may start other services elsewhere."""
@@ -97,6 +122,12 @@ class Restarts:
 def _run(host: Host, script: str) -> str:
     with connect(host.target(), deadline_seconds=SSH_SECONDS) as session:
         return session.must("bash -s", stdin=script, doing="restarting Docker", timeout_seconds=1800)
+
+
+def _runs(host: Host, service: str) -> bool:
+    with suppress(SshError):
+        return service in _run(host, _READY).split()
+    return False
 
 
 def is_idle(host: Host) -> bool:

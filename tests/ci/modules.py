@@ -160,7 +160,7 @@ MODULES = (
     Module(
         "galera_service/backup_exact",
         12,
-        30,
+        38,
         f"{_AGENT} providers/backup/ tests/e2e/galera_service/random_sql.py",
     ),
     Module("galera_service/backup_faults", 12, 3, f"{_AGENT} providers/galera/backup_first.py"),
@@ -230,7 +230,7 @@ MODULES = (
     Module("galera_service/replication", 8, 19, f"{_REPLICATION} {_members('server/read_only')}"),
     Module("galera_service/replication_mysql", 7, 20, _REPLICATION),
     Module("galera_service/replication_exact", 4, 20, _REPLICATION),
-    Module("galera_service/replication_managed", 3, 30, _MANAGED),
+    Module("galera_service/replication_managed", 3, 19, _MANAGED),
     Module("galera_service/replication_source", 3, 22, _SOURCES),
     Module(
         "galera_service/advised_sql", 1, 38, "services/replication/replication_agent/checks status/tables.py"
@@ -268,7 +268,7 @@ MODULES = (
     Module("galera_service/wordpress_site", 2, 8, f"{_WORDPRESS} components/load_balancer/config.py"),
     Module(
         "galera_service/writer",
-        4,
+        6,
         15,
         f"{_members('routing/writer', 'routing/claim', 'routing/lb-', 'routing/leaving')} {_BALANCER}",
     ),
@@ -291,7 +291,7 @@ MODULES = (
     ),
     # Stacks with the database alone.
     Module("galera_stack/all_expired", 6, 12, f"{_HOMOGENEOUS} providers/pki/expired.py"),
-    Module("galera_stack/alone", 5, 31, f"{_HOMOGENEOUS} components/data_guard.py settings/stored.py"),
+    Module("galera_stack/alone", 7, 31, f"{_HOMOGENEOUS} components/data_guard.py settings/stored.py"),
     Module(
         "galera_stack/birth", 4, 0, f"{_HOSTS} providers/galera/birth operations/deploy/recovery", "spine"
     ),
@@ -388,7 +388,7 @@ MODULES = (
     ),
     Module(
         "engine_repairs",
-        10,
+        18,
         30,
         "operations/repair/engines operations/repair/restarts components/host/shell/manager_restart",
     ),
@@ -399,10 +399,10 @@ MODULES = (
         33,
         "operations/repair/nodes operations/repair/rejoin client/server_ tests/e2e/rejoin_steps.py",
     ),
-    Module("rejoin_existing", 8, 40, "operations/repair/rejoin.py"),
+    Module("rejoin_existing", 11, 40, "operations/repair/rejoin.py"),
     Module("rejoin_disk", 1, 34, "components/host/shell/reset.sh components/host/shell/survey.sh"),
     Module("server_checks", 6, 34, "client/server_ components/host/shell/survey.sh operations/doctor/"),
-    Module("aged", 7, 38, "providers/swarm/node_certificates.py"),
+    Module("aged", 7, 30, "providers/swarm/node_certificates.py"),
     Module("power_cut", 2, 13, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
     Module(
         "new_repository", 6, 19, "components/backup/ components/swarm_service.py components/service_spec.py"

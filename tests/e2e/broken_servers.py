@@ -5,6 +5,8 @@ from dataclasses import dataclass
 from components.host.engine import STOP_PROGRAM
 
 UP, REJOIN, RESET = "up", "rejoin --server {}", "rejoin --server {} --reset-docker"
+#: How a firewall script begins.
+FLUSH_FILTER = "iptables -w -P FORWARD ACCEPT; iptables -w -F; iptables -w -X || true"
 
 
 @dataclass(frozen=True)

@@ -1,13 +1,18 @@
-"""States that Docker does not leave by itself, and that `up` repairs."""
+"""States that Docker does not leave by itself, which `up` repairs, and the guards of its repairs."""
 
 import re
 from collections.abc import Iterator
+from itertools import pairwise
 
 import pytest
 
+from settings.model.etcd import Etcd
+from settings.model.load_balancer import LoadBalancer
+from tests.e2e.broken_servers import FLUSH_FILTER
+from tests.e2e.cloud import bring_images
 from tests.e2e.stack import await_condition
 from tests.faults.soak.faults import full_disk, power_cut, undo
-from tests.faults.soak.site import Site
+from tests.faults.soak.site import Server, Site
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
 
@@ -53,7 +58,7 @@ def test_a_firewall_script_that_deletes_all_chains(site: Site) -> None:
     spared, running, stopped = site.servers()
     daemon = spared.run("cat /run/docker.pid")
     for victim in (running, stopped):
-        victim.run("iptables -w -P FORWARD ACCEPT; iptables -w -F; iptables -w -X || true")
+        victim.run(FLUSH_FILTER)
     await_condition(
         "the stack's rules",
         lambda: all("GALERA-SWARM" in victim.run("iptables -w -S INPUT") for victim in (running, stopped)),
@@ -73,14 +78,15 @@ def test_a_firewall_script_that_deletes_all_chains(site: Site) -> None:
 def test_most_managers_stop_on_full_disks(site: Site) -> None:
     servers = site.servers()
     asks_error = "timeout 5 docker info -f '{{.Swarm.Error}}' || true"
-    writes = "head -c 400000 /dev/urandom | timeout 5 docker config create c$(date +%s%N) - || true"
+    write = "head -c 400000 /dev/urandom | timeout 5 docker config create c$(date +%s%N) -"
+    writes = f"for _ in $(seq 20); do {write} || break; done"  # ext4 has reserved 64 MB for the Raft log
 
     def most_have_stopped() -> bool:
         return sum("manager stopped" in server.run(f"{writes}; {asks_error}") for server in servers) > 1
 
     try:
         full_disk(servers[1:], lambda: None)
-        await_condition("two managers to stop", most_have_stopped, 180)
+        await_condition("two managers to stop", most_have_stopped, 420)
     finally:
         undo(servers)
     site.repeat_up()
@@ -92,6 +98,8 @@ def test_most_managers_stop_on_full_disks(site: Site) -> None:
 
 
 def test_a_task_that_a_worker_got_on_a_full_disk(site: Site) -> None:
+    if "btrfs" not in site.servers()[0].run("findmnt -no FSTYPE /var/lib/docker"):
+        pytest.skip("a full ext4 still lets Docker overwrite its store of tasks")
     site.stack.set("servers.count", 4)
     site.repeat_up(times=1)
     manager, *_, victim = site.servers()
@@ -107,3 +115,59 @@ def test_a_task_that_a_worker_got_on_a_full_disk(site: Site) -> None:
     assert repaired.returncode == 0, repaired.stdout + repaired.stderr
     assert f"{victim.name}: Docker has lost a task" in repaired.stdout + repaired.stderr
     assert site.cluster.synced()
+
+
+@pytest.fixture(scope="module")
+def servers(site: Site) -> list[Server]:
+    """The first three servers, which from now on also run etcd and load balancers."""
+    bring_images(Etcd().image, LoadBalancer().image, timeout=1500)
+    site.stack.set("etcd.enabled", True)
+    site.stack.set("loadBalancer.enabled", True)
+    site.repeat_up(times=1)
+    return site.servers()[:3]
+
+
+def started(server: Server, service: str) -> str:
+    """Return when the service's running container started; empty if there is none."""
+    listed = f"docker ps -qf label=com.docker.swarm.service.name={service}"
+    return server.run(f"{listed} | xargs -r docker inspect -f '{{{{.State.StartedAt}}}}'").strip()
+
+
+def test_load_balancers_that_were_changed_by_hand_restart_in_turn(site: Site, servers: list[Server]) -> None:
+    manager, names = servers[0], [f"load-balancer-{n}" for n in (1, 2, 3)]
+    manager.run("".join(f"docker service update -q --env-add BY_HAND=1 {name} & " for name in names) + "wait")
+    repaired = site.up()
+    assert repaired.returncode == 0, repaired.stdout + repaired.stderr
+    inspect = f"docker service inspect {' '.join(names)} -f"
+    assert "BY_HAND" not in manager.run(f"{inspect} '{{{{json .Spec}}}}'")
+    updated = manager.run(f"{inspect} '{{{{json .UpdateStatus.StartedAt}}}}'").replace('"', "").split()
+    restarts = sorted(zip(updated, map(started, servers, names), strict=True))
+    assert all(began < ended for began, ended in restarts), restarts
+    assert all(ended < began for (_, ended), (began, _) in pairwise(restarts)), restarts
+
+
+def test_no_repair_restarts_what_a_quorum_needs(site: Site, servers: list[Server]) -> None:
+    manager, flushed, _ = servers
+    manager.run("docker service update -q --env-add BY_HAND=1 etcd-1 && docker service scale etcd-3=0")
+    flushed.run(FLUSH_FILTER)
+    voter, daemon = started(manager, "etcd-1"), flushed.run("cat /run/docker.pid")
+    refused = site.up()
+    shown = " ".join((refused.stdout + refused.stderr).split())
+    assert refused.returncode == 1, shown
+    assert "etcd-1 is not restarted for this change: etcd-3 is already down" in shown
+    assert f"{flushed.name}: not restarted; etcd would lose its quorum" in shown
+    assert started(manager, "etcd-1") == voter
+
+    manager.run("docker service scale etcd-3=1 galera-3=0")
+    await_condition("a member to stop", lambda: not started(servers[2], "galera-3"), 120)
+    refused = site.up()
+    assert refused.returncode != 0
+    assert "not restarted; run up again when all members are Synced" in refused.stdout + refused.stderr
+    assert flushed.run("cat /run/docker.pid") == daemon
+
+    manager.run("docker service scale galera-3=1")
+    site.cluster.await_synced(420)
+    repaired = site.up()
+    assert repaired.returncode == 0, repaired.stdout + repaired.stderr
+    assert started(manager, "etcd-1") != voter
+    assert flushed.run("cat /run/docker.pid") != daemon

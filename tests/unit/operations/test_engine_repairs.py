@@ -208,3 +208,44 @@ def test_the_next_server_waits_for_the_services_of_the_last(
     monkeypatch.setattr(engines, "START_SECONDS", 0)
     carry_out(engines.plan_restarts(stuck, guard(monkeypatch, servers, services=services)))
     assert [server.restarts for server in servers] == restarts
+
+
+@pytest.mark.parametrize("label", [{"galera-swarm.etcd": "etcd"}, {"galera-swarm.consul": "server"}])
+@pytest.mark.parametrize(
+    ("voting", "serving", "override", "restarts"),
+    [
+        ("abd", "abd", "", 1),
+        ("ab", "abd", "", 0),
+        ("ab", "bd", "", 0),
+        ("ab", "abd", "anyway", 1),
+        ("bd", "abd", "", 1),
+        ("a", "abd", "", 1),
+        ("ab", "", "", 1),
+    ],
+    ids=[
+        "all vote",
+        "needed",
+        "needed, without a member",
+        "forced",
+        "its own is down",
+        "lost",
+        "no database",
+    ],
+)
+def test_a_restart_spares_a_voter_that_is_needed(
+    monkeypatch, *, label, voting, serving, override, restarts
+) -> None:
+    servers = [FakeServer(name=n, serves=n in serving, ready=f"voter-{n}" * (n in voting)) for n in "abd"]
+    services = {
+        f"voter-{name}": {
+            "Spec": {
+                "Labels": label,
+                "TaskTemplate": {"Placement": {"Constraints": [f"node.labels.galera-swarm.server=={name}"]}},
+            }
+        }
+        for name in "abd"
+    }
+    monkeypatch.setenv("GALERA_SWARM_RESTART", override)
+    plan = engines.plan_restarts([(servers[0], "stuck")], guard(monkeypatch, servers, services=services))
+    assert ("would lose its quorum; bring back voter-d" in carry_out(plan)) == (not restarts)
+    assert servers[0].restarts == restarts
