@@ -22,7 +22,25 @@ serves_clients() {
     while IFS=$'\t' read -r name value; do
         [[ -z $name ]] || server_vars[$name]=$value
     done < <(timeout 2 "$client" --defaults-file="$run_dir/monitor.cnf" -NBe "$poll_sql" 2>&1)
+    correct_cluster_status
     evaluate_poll
+}
+
+# Galera logs "Restored state" instead of "Shifting" when a member resumes a state, as after a loss of quorum.
+state_changes() { grep -aoE '(Shifting|Restored state) [^ ]+ -> [^ ]+' "$log_file"; }
+
+# Corrects the caller's array server_vars. Views are applied in order with transactions, so a server that a
+# client has locked still reports its last Primary view after it was cut off. Its log shows OPEN then, and
+# PRIMARY once it is back, for as long as the lock keeps it from requesting the transactions that it missed.
+correct_cluster_status() {
+    may_lag && [[ $(state_changes 2>/dev/null) == *' -> '@(OPEN|PRIMARY) ]] || return 0
+    server_vars[wsrep_cluster_status]=non-Primary
+}
+
+# A donor asks for no flow control, so nothing limits its queue. Nor does a member that was locked (locks.sh).
+may_lag() {
+    local state=${server_vars[wsrep_local_state]-}
+    [[ $state == 2 || (-n $state && -e $run_dir/relaxed) ]]
 }
 
 # Evaluates the caller's array server_vars, and prints the reason for the result. It returns 0 if the member
@@ -89,7 +107,7 @@ evaluate_failed_poll() {
 #   position, suspected   the last seqno, and whether transactions seemed to wait then (stall.sh)
 #   examiner_pid          the PID of the job that examines a suspected stall
 #   late_polls, ticks     the consecutive polls without an answer, and the server's CPU time at the last one
-#   queued_polls          the consecutive answers that showed a donor with more than max_queued write sets queued
+#   queued_polls          the consecutive answers that showed it Joined, or with over max_queued write sets queued
 #   refused_polls         the consecutive polls whose login was refused
 #   health_when_refused   the result that the first of those polls got
 health_poll_loop() {
@@ -182,9 +200,10 @@ update_health_cache() {
     local -A server_vars=()
     poll_server
     if ((${#server_vars[@]})); then late_polls=0; else late_polls=$((${late_polls-0} + 1)); fi
-    # A donor asks for no flow control, so nothing limits its queue. Nor does a member that was locked
-    # (locks.sh).
-    if [[ ${server_vars[wsrep_local_state]-} == 2 || -e $run_dir/relaxed ]] && ((${server_vars[wsrep_local_recv_queue]:-0} > max_queued)); then
+    correct_cluster_status
+    if [[ ${server_vars[wsrep_local_state]-} == 3 ]]; then
+        queued_polls=$((${queued_polls-0} + 1))
+    elif may_lag && ((${server_vars[wsrep_local_recv_queue]:-0} > max_queued)); then
         # A writer whose position does not advance may be locked by a dump, so stall.sh decides about it.
         [[ -e $claim_file && ${server_vars[wsrep_last_committed]-} == "${position-}" ]] || queued_polls=$((${queued_polls-0} + 1))
     elif ((!late_polls)); then
@@ -215,9 +234,12 @@ update_health_cache() {
         if ((refused_polls <= max_late_polls)) || is_last_resort; then new_health=spare; else new_health=no; fi
     fi
     printf '%s\n' "${server_vars[event_scheduler]-}" >"$run_dir/scheduler_seen"
-    # While the server is Joined, its phase refuses clients. A cached "no" would still refuse them once it is
-    # Synced.
-    [[ $new_reason != 'local state 3' ]] || return 0
+    # While the server is Joined after a transfer, its phase refuses clients. A cached "no" would still refuse
+    # them once it is Synced. While it is Joined after a lock, it catches up and keeps its sessions.
+    if [[ $new_reason == 'local state 3' ]]; then
+        ((queued_polls >= max_queued_polls)) || return 0
+        new_health=behind new_reason="far behind the other members"
+    fi
     printf '%s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$new_health" "$new_reason" >"$health_cache_file"
 }
 

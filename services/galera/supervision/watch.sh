@@ -129,9 +129,6 @@ has_reached_primary() { [[ -e $run_dir/was_primary ]] || grep -qF 'Shifting OPEN
 # CLOSED.
 in_primary() { [[ $(state_changes) == *' -> '@(PRIMARY|JOINER|DONOR/DESYNCED|JOINED|SYNCED) ]]; }
 
-# Galera logs "Restored state" instead of "Shifting" when a member resumes a state, as after a loss of quorum.
-state_changes() { grep -aoE '(Shifting|Restored state) [^ ]+ -> [^ ]+' "$log_file"; }
-
 # Cancels a join when no member is Primary any more, since waiting would block the election. A member that was
 # killed with others and restarted at once may see a Primary component that has yet to notice their loss. A
 # donor may also lose power during a transfer, which then never ends. A component that the server had reached

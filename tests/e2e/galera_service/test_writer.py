@@ -11,7 +11,8 @@ from pymysql.converters import escape_string
 from operations.drill.ledger import is_alive
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
-from tests.e2e.galera_service.members import Members, docker, eventually
+from tests.e2e.galera_service.members import Members, cut_off, docker, eventually
+from tests.e2e.galera_service.stalls import health
 from tests.e2e.ledger import Endpoint, Ledger, ask, connect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
@@ -243,6 +244,33 @@ def test_writes_that_return_to_a_thawed_member_take_their_sessions_along(balance
         eventually("the end of the session with the other one", lambda: not is_alive(held))
     finally:
         print(*(members.evidence(number)[-1500:] for number in (1, 2, 3)), sep="\n---\n")
+
+
+@pytest.mark.parametrize("lock", ["FLUSH TABLES WITH READ LOCK", "LOCK TABLES locked.visits READ"])
+def test_a_locked_writer_that_is_cut_off_serves_no_old_rows(balancers: Balancers, lock: str) -> None:
+    """Its server goes on reporting a Primary component, and the load balancers still reach it."""
+    members, writer = balancers.members, balancers.agreed()
+    number = int(writer.removeprefix("galera-"))
+    others = [n for n in (1, 2, 3) if n != number]
+    address, visit = members.address(number), "INSERT INTO locked.visits VALUES ()"
+    members.sql(number, "CREATE OR REPLACE DATABASE locked")
+    members.sql(number, "CREATE TABLE locked.visits (id SERIAL PRIMARY KEY)")
+    with members.connection(number, 60) as dump:
+        dump.query(lock)
+        if "visits" in lock:  # an applier has to wait for it
+            members.sql(others[0], visit)
+            eventually("no new readers", lambda: health(address) == 404)
+        with cut_off(members.name(number), f"-s {','.join(map(members.address, others))}"):
+            members.synced(*others)
+            members.sql(others[0], visit)
+            eventually("it refuses clients", lambda: health(address) == 503, 60)
+            eventually("another writer", lambda: balancers.writers().isdisjoint({writer, "nobody"}))
+        members.synced(*others, size=3)
+        balancers.await_checks(number, " no ")
+        assert health(address) == 503, "it has not caught up"
+    members.synced(1, 2, 3)
+    eventually("it serves again", lambda: health(address) == 200)
+    eventually("the oldest again", lambda: balancers.writers() == {writer})
 
 
 def test_without_load_balancers_a_member_stops_at_once(members: Members) -> None:

@@ -108,3 +108,27 @@ def test_a_late_check_after_a_late_poll_changes_nothing(shell: Shell, last: str,
         (shell.run_dir / name).write_text(f"{text}\n")
     shell.peers.program("mariadb", "exit 124")
     assert shell.run('"$program_dir/lb-health"', stdin="GET / HTTP/1.1\r\n\r\n").split()[1] == status
+
+
+def test_a_member_that_catches_up_after_a_lock_keeps_its_sessions(shell: Shell) -> None:
+    joined, synced = (DONOR.replace("=2", f"={state}") for state in (3, 4))
+    assert polled(shell, "yes", [joined] * 11 + [synced]) == ["yes"] * 9 + ["behind"] * 2 + ["yes"]
+
+
+@pytest.mark.parametrize(("state", "file"), [(2, "unrelated"), (4, "relaxed")], ids=["global", "table"])
+@pytest.mark.parametrize(
+    ("log", "result"),
+    [
+        ("", "yes"),
+        ("Shifting SYNCED -> OPEN", "no"),
+        ("Shifting SYNCED -> OPEN\nShifting OPEN -> PRIMARY", "no"),
+        ("Shifting SYNCED -> OPEN\nRestored state OPEN -> SYNCED", "yes"),
+    ],
+    ids=["truncated", "cut off", "back, but behind", "back"],
+)
+def test_a_locked_member_learns_from_its_log_that_it_was_cut_off(
+    shell: Shell, state: int, file: str, log: str, result: str
+) -> None:
+    (shell.run_dir / file).touch()
+    (shell.run_dir / "mariadbd.log").write_text(f"{log} (TO: 7)\n")
+    assert polled(shell, "yes", [DONOR.replace("=2", f"={state}")]) == [result]
