@@ -24,4 +24,5 @@ REMEDIES: dict[Feature, str] = {
     Feature.DEVICE_MAPPER: "choose host.dataDisk.filesystem btrfs instead of lvm-btrfs",
     Feature.VXLAN: "no overlay network works on it: use an image whose kernel has VXLAN",
     Feature.ESP: "switch network.encrypted off, or use an image whose kernel has INET_ESP",
+    Feature.SYS_NICE: "members need it: if the server is a container, grant it that capability",
 }

@@ -23,6 +23,7 @@ class Feature(StrEnum):
     DEVICE_MAPPER = "device-mapper"
     VXLAN = "vxlan"
     ESP = "esp"
+    SYS_NICE = "CAP_SYS_NICE"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -161,5 +162,6 @@ def required_features(plan: HostPlan) -> tuple[Feature, ...]:
     return (
         *disk[plan.disk.filesystem],
         Feature.VXLAN,
+        Feature.SYS_NICE,
         *([Feature.ESP] if plan.encrypted_overlay else []),
     )

@@ -14,6 +14,8 @@ has_feature() {
     btrfs | ext4 | xfs) has_filesystem "$1" ;;
     device-mapper) load_module dm_mod; grep -qw device-mapper /proc/misc ;;
     vxlan) load_module vxlan; in_empty_network ip link add gs-probe type vxlan id 4242 dstport 4789 ;;
+    # Docker refuses a container with a capability outside its own bounding set, which it inherits from init.
+    CAP_SYS_NICE) (((0x$(sed -n 's/^CapBnd:\s*//p' "${proc_dir:-/proc}/1/status") >> 23) & 1)) ;;
     esp)
       load_module esp4
       in_empty_network ip xfrm state add src 192.0.2.1 dst 192.0.2.2 proto esp spi 0x4242 mode transport \

@@ -246,3 +246,20 @@ def test_a_missing_kernel_feature_is_reported_with_a_remedy(lacking: Feature, tm
     )
     assert done.returncode == 1
     assert f"has no {lacking.value}; {REMEDIES[lacking]}\n" in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("bounding_set", "is_refused"), [("000001ffffffffff", False), ("000001ffff7fffff", True)]
+)
+def test_a_server_without_the_members_capability_is_refused(
+    tmp_path: Path, bounding_set: str, is_refused: bool
+) -> None:
+    (tmp_path / "1").mkdir()
+    (tmp_path / "1/status").write_text(f"CapEff:\t0000000000000000\nCapBnd:\t{bounding_set}\n")
+    values = {
+        "proc_dir": str(tmp_path),
+        "features": [Feature.SYS_NICE.value],
+        "feature_remedies": ["grant it"],
+    }
+    done = run_functions(tmp_path, files=["kernel"], values=values, call="check_kernel")
+    assert (done.returncode != 0, "no CAP_SYS_NICE; grant it" in done.stderr) == (is_refused, is_refused)

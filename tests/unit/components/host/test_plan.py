@@ -9,15 +9,17 @@ from hypothesis import strategies as st
 from components.host import DiskPlan, EnginePlan, Feature, Filesystem, HostPlan, required_features
 from components.host.daemon_json import RELOADED, DaemonSettings, daemon_settings
 
+ALWAYS = (Feature.VXLAN, Feature.SYS_NICE)
+
 
 @pytest.mark.parametrize(
     ("filesystem", "features"),
     [
-        ("btrfs", (Feature.BTRFS, Feature.VXLAN)),
-        ("ext4", (Feature.EXT4, Feature.VXLAN)),
-        ("xfs", (Feature.XFS, Feature.VXLAN)),
-        ("lvm-btrfs", (Feature.DEVICE_MAPPER, Feature.BTRFS, Feature.VXLAN)),
-        ("none", (Feature.VXLAN,)),
+        ("btrfs", (Feature.BTRFS, *ALWAYS)),
+        ("ext4", (Feature.EXT4, *ALWAYS)),
+        ("xfs", (Feature.XFS, *ALWAYS)),
+        ("lvm-btrfs", (Feature.DEVICE_MAPPER, Feature.BTRFS, *ALWAYS)),
+        ("none", ALWAYS),
     ],
 )
 def test_a_filesystem_asks_for_its_kernel_support(
@@ -28,7 +30,7 @@ def test_a_filesystem_asks_for_its_kernel_support(
 
 def test_an_option_asks_for_what_only_it_needs() -> None:
     plan = HostPlan(disk=DiskPlan(filesystem="none"), encrypted_overlay=True)
-    assert required_features(plan) == (Feature.VXLAN, Feature.ESP)
+    assert required_features(plan) == (*ALWAYS, Feature.ESP)
 
 
 def settings(plan: EnginePlan, filesystem: Filesystem = "btrfs", datacenter: str = "dal13") -> DaemonSettings:
