@@ -22,19 +22,19 @@ readonly own_accounts="'system user', 'event_scheduler', 'unauthenticated user',
 # Runs for as long as the server. The functions below share its locals:
 #   spare, reserve    what may still be used, and what must stay free beyond that (read_spare_memory)
 #   examined          spare at the last examination; sessions are examined again only once it has fallen further
-#   size              the server's own memory, without the page cache
+#   size, swapped     the server's own memory, without the page cache, and the part of it that is in swap
 #   guard_pid, guard_in, guard_out    the SQL client and its pipes
 #   guard_thread, guard_checked       the server's thread for that client, and the time of the last statement
 #   faults_before, size_before, size_peak    the baseline (track_memory_growth)
 guard_memory() {
-    local LC_ALL=C result spare reserve size examined=$memory_step milliseconds delay
+    local LC_ALL=C result spare reserve size swapped examined=$memory_step milliseconds delay
     local guard_pid="" guard_in guard_out guard_thread="" guard_checked=-5 size_before="" size_peak
     local -A faults_before=()
     trap '' PIPE # A closed session is reopened.
     : >"$memory_short_file"
     set_nice "$guard_nice" "$BASHPID"
     while kill -0 "$server_pid" 2>/dev/null; do
-        if [[ ! -e $run_dir/was_primary ]] || ! read_spare_memory || ! read_server_size; then
+        if [[ ! -e $run_dir/was_primary ]] || ! read_server_size || ! read_spare_memory; then
             pause 1
             continue
         fi
@@ -75,18 +75,22 @@ record_memory_incident() { # CODE TEXT
 # Takes the tighter of the machine's memory and the container's limit. The page cache counts as free. The
 # reserve is for the programs' code, for the kernel, and for what a session takes until it has ended. This
 # sets reserve, and spare, which is negative once the reserve is in use.
+#
+# What the server has in swap counts as used. Otherwise the kernel could keep the reserve free by swapping,
+# and Docker allows a container as much swap as its limit.
 read_spare_memory() {
     local text limit used in_container
     IFS= read -r -d '' text <"$proc_dir/meminfo"
     [[ $text =~ MemTotal:\ +([0-9]+).*MemAvailable:\ +([0-9]+) ]] || return 1
     reserve=$(((128 << 10) + (BASH_REMATCH[1] < 32 << 20 ? BASH_REMATCH[1] / 32 : 1 << 20)))
-    spare=$((BASH_REMATCH[2] - reserve))
+    spare=$((BASH_REMATCH[2] - swapped - reserve))
     if [[ -r $proc_dir/spl/kstat/zfs/arcstats ]]; then # MemAvailable omits the cache of ZFS.
         IFS= read -r -d '' text <"$proc_dir/spl/kstat/zfs/arcstats"
         [[ ! $text =~ [[:space:]]c_min\ +4\ +([0-9]+).*[[:space:]]size\ +4\ +([0-9]+) ]] ||
             spare=$((spare + (BASH_REMATCH[2] > BASH_REMATCH[1] ? (BASH_REMATCH[2] - BASH_REMATCH[1]) >> 10 : 0)))
     fi
     read_container_memory || return 0
+    used=$((used + swapped))
     in_container=$(((48 << 10) + (limit < 32 << 20 ? limit / 32 : 1 << 20)))
     ((limit - used - in_container >= spare)) || spare=$((limit - used - in_container)) reserve=$in_container
 }
@@ -135,11 +139,12 @@ track_memory_growth() {
     size_before=$size size_peak=$size
 }
 
-# Sets `size`.
+# Sets `size` and `swapped`.
 read_server_size() {
     local text=""
     { IFS= read -r -d '' text <"$proc_dir/$server_pid/status"; } 2>/dev/null
-    [[ $text =~ RssAnon:[[:space:]]+([0-9]+) ]] && size=${BASH_REMATCH[1]}
+    [[ $text =~ RssAnon:[[:space:]]+([0-9]+).*VmSwap:[[:space:]]+([0-9]+) ]] || return 1
+    swapped=${BASH_REMATCH[2]} size=$((BASH_REMATCH[1] + BASH_REMATCH[2]))
 }
 
 # Fills the caller's array `faults` with the page faults of each thread.

@@ -15,9 +15,10 @@ def member(tmp_path: Path) -> Shell:
     return FakePeers(tmp_path).member("galera-1", "10.0.0.1")
 
 
-def machine(available: int) -> dict[str, str]:
+def machine(available: int, swapped: int = 0) -> dict[str, str]:
     return {
-        "meminfo": f"MemTotal:  {4096 << 10} kB\nMemFree:  1024 kB\nMemAvailable:  {available << 10} kB\n"
+        "7/status": f"RssAnon:\t  1024 kB\nRssFile:\t  1 kB\nVmSwap:\t  {swapped << 10} kB\n",
+        "meminfo": f"MemTotal:  {4096 << 10} kB\nMemFree:  1024 kB\nMemAvailable:  {available << 10} kB\n",
     }
 
 
@@ -41,6 +42,8 @@ SPARE = {
     "v1, full of page cache": (machine(3000) | v1(640 * MB, 400), 162),
     "near the limit": (machine(3000) | v2(640 * MB, 600), -38),
     "the machine is tighter than the limit": (machine(300) | v2(640 * MB, 400), 44),
+    "swapping keeps memory available": (machine(400, swapped=300), -156),
+    "swapping keeps the container below its limit": (machine(3000, swapped=200) | v2(640 * MB, 400), -38),
     "the cache of ZFS": (machine(200) | ZFS, 944),
 }
 
@@ -51,7 +54,8 @@ def test_spare_memory(member: Shell, tmp_path: Path, files: dict[str, str], mega
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
     places = {"proc_dir": str(tmp_path), "cgroup_dir": str(tmp_path)}
-    assert member.run("read_spare_memory && echo $((spare / 1024))", stdin="", **places) == str(megabytes)
+    call = "server_pid=7; read_server_size && read_spare_memory && echo $((spare / 1024))"
+    assert member.run(call, stdin="", **places) == str(megabytes)
 
 
 @pytest.mark.parametrize("account", ["reports", "", "a\"b\\ $(false) ] ü'"])
