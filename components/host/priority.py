@@ -47,5 +47,8 @@ def program() -> str:
 
 def priority() -> Part:
     """Installs and starts that program. It also reaches running containers, without a restart."""
-    values = {"priority_service": SERVICE, "priority_program": program()}
-    return Part(values=values, functions=shell("priority"), call="set_up_priority")
+    return Part(
+        values={"priority_service": SERVICE, "priority_program": program(), "priority_oom_score": OOM_SCORE},
+        functions=shell("priority"),
+        call="set_up_priority",
+    )

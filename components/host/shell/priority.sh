@@ -9,7 +9,8 @@ set_up_priority() {
     fail_with_log "cannot start $priority_service; see the lines above"
 }
 
-# It starts and stops with Docker, and never starts Docker itself.
+# It starts and stops with Docker, and never starts Docker itself. It must still run when a member has taken all memory:
+# with the defaults, it would get little CPU beside that member, and the kernel would kill it before the member.
 start_priority_systemd() {
   put_file "/etc/systemd/system/$priority_service.service" 0644 "[Unit]
 Description=CPU and memory priority of galera-swarm's members
@@ -20,6 +21,8 @@ PartOf=docker.service
 ExecStart=$1 run
 Restart=always
 RestartSec=2
+CPUWeight=10000
+OOMScoreAdjust=$priority_oom_score
 
 [Install]
 WantedBy=docker.service"

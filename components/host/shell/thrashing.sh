@@ -6,7 +6,8 @@
 # A server that only lacks CPU, or waits for a lock or a slow disk, has no such faults. One that has not yet joined the
 # cluster, as in crash recovery or while it receives an SST, is never touched.
 #
-# Nothing here starts a process or calls Docker, since the whole machine may be out of memory.
+# The whole machine may be out of memory, and then spends its CPU on evicting pages. So a sample starts no process, does
+# not call Docker, and reads only the members' processes.
 
 proc_dir=/proc
 member_notes=root/dev/shm/galera-swarm
@@ -17,6 +18,7 @@ silent_samples=10 least_faults=100 least_work=$((1 << 20))
 watch_for_thrashing() {
   local never
   local -A watched=()
+  renice -20 -p "$BASHPID" >/dev/null 2>&1
   exec {never}<> <(:)
   while :; do
     sample_servers
@@ -26,15 +28,19 @@ watch_for_thrashing() {
 
 sample_servers() { # keeps `watched`, by PID
   local place name pid
+  local -a servers=() workers=()
   for pid in "${!watched[@]}"; do
     [[ -e $proc_dir/$pid/$member_notes/was_primary ]] || unset "watched[$pid]"
   done
   for place in "$proc_dir"/[0-9]*; do
+    [[ -e $place/$member_notes/was_primary ]] || continue
     { read -r name <"$place/comm"; } 2>/dev/null || continue
-    if [[ ($name == mariadbd || $name == mysqld) && -e $place/$member_notes/was_primary ]]; then
-      sample_server "${place##*/}"
-    fi
+    case $name in
+      mariadbd | mysqld) servers+=("${place##*/}") workers+=("$place") ;;
+      mariadb-backup | mariabackup | xtrabackup) workers+=("$place") ;;
+    esac
   done
+  for pid in "${servers[@]}"; do sample_server "$pid"; done
 }
 
 sample_server() { # PID
@@ -44,7 +50,7 @@ sample_server() { # PID
   faults=${stat[11]}
   [[ ! -f $place/$member_notes/serves ]] || { read -r -n 200 polled _ answer <"$place/$member_notes/serves"; } 2>/dev/null
   read -r samples work_before faults_before polled_before <<<"${watched[$1]:-}"
-  if [[ -z $samples || ($polled != "$polled_before" && $answer != 'no answer over SQL'*) ]]; then
+  if [[ -z $samples || ($polled != "$polled_before" && $answer != 'no answer over SQL'*) ]] || stops_from_swap "$place"; then
     watched[$1]="0 0 $faults $polled"
     return
   fi
@@ -60,14 +66,23 @@ sample_server() { # PID
   fi
 }
 
+# A shutdown reads its pages back from swap only to free them, so it progresses by faults alone. The member kills one
+# that stands still (kill_when_idle).
+stops_from_swap() { # SERVER_DIRECTORY
+  local phase="" status=""
+  [[ ! -f $1/$member_notes/phase ]] || { read -r -n 20 phase <"$1/$member_notes/phase"; } 2>/dev/null
+  [[ $phase == stopping || -e $1/$member_notes/step_down ]] || return 1
+  { read -r -d '' status <"$1/status"; } 2>/dev/null
+  [[ $status =~ VmSwap:[[:space:]]+[1-9] ]]
+}
+
 # The bytes that the server and a donor's backup program have moved, which show that a shutdown or an SST progresses.
 # read_bytes is left out, because it includes the faults.
-read_work() { # SERVER_DIRECTORY; sets work
+read_work() { # SERVER_DIRECTORY; reads workers, and sets work
   local place name value
   work=0
-  for place in "$proc_dir"/[0-9]*; do
-    { read -r name <"$place/comm"; } 2>/dev/null || continue
-    [[ $name =~ ^(mariadbd|mysqld|mariadb-backup|mariabackup|xtrabackup)$ && $place/ns/pid -ef $1/ns/pid ]] || continue
+  for place in "${workers[@]}"; do
+    [[ $place/ns/pid -ef $1/ns/pid ]] || continue
     while read -r name value; do
       case $name in rchar: | wchar: | write_bytes:) work=$((work + value)) ;; esac
     done 2>/dev/null <"$place/io"

@@ -23,6 +23,9 @@ class FakeServer:
     written: int = 1
     streamed: int = 0
     """By mariadb-backup in the same container."""
+    swapped: int = 0
+    phase: str = "joining"
+    steps_down: bool = False
 
 
 CASES = {
@@ -35,6 +38,10 @@ CASES = {
     "frozen": (FakeServer(faults=0, poll="", samples=60), False),
     "in crash recovery, or receiving an SST": (FakeServer(has_joined=False), False),
     "a slow shutdown": (FakeServer(written=200, samples=60), False),
+    "thrashing with swap": (FakeServer(swapped=9000), True),
+    "thrashing in a shutdown, without swap": (FakeServer(phase="stopping"), True),
+    "a shutdown that reads from swap": (FakeServer(phase="stopping", swapped=9000, samples=60), False),
+    "the same before an election": (FakeServer(steps_down=True, swapped=9000, samples=60), False),
     "a slow donor": (FakeServer(streamed=200, samples=60), False),
 }
 
@@ -47,9 +54,15 @@ def test_only_a_thrashing_server_is_killed(server: FakeServer, is_killed: bool, 
     for pid in (7, 9):  # the latter works in another container
         (tmp_path / f"{pid}/ns/pid").touch()
     (tmp_path / "8/ns/pid").symlink_to(tmp_path / "7/ns/pid")
+    for pid in (8, 9):
+        (tmp_path / f"{pid}/root").symlink_to(tmp_path / "7/root")
     notes = tmp_path / "7/root/dev/shm/galera-swarm"
     notes.mkdir(parents=True)
     (notes / "serves").write_text("0 yes Synced\n")
+    (notes / "phase").write_text(f"{server.phase}\n")
+    (tmp_path / "7/status").write_text(f"RssAnon:\t  5000 kB\nVmSwap:\t  {server.swapped} kB\n")
+    if server.steps_down:
+        (notes / "step_down").touch()
     if server.has_joined:
         (notes / "was_primary").touch()
     done = run_functions(
