@@ -28,7 +28,8 @@ class Check:
         return self.severity is _BROKEN or self.find in (host.missing_chains, host.no_forwarding)
 
 
-#: A cause stands before its consequences, and a special case before the general one.
+#: Only the first finding that makes a server broken is reported. So a cause stands before its consequences,
+#: and a special case before the general one.
 CHECKS = (
     Check("disk", host.awaited_mount, _BROKEN, Remedy.MOUNT),
     Check("disk", host.unusable_disk, _BROKEN, Remedy.REJOIN),

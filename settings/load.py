@@ -1,4 +1,7 @@
-"""Reads the stack configuration inside a Pulumi program."""
+"""Reads the stack configuration inside a Pulumi program.
+
+Some unset keys keep the value that the stack was deployed with, which is read from its state.
+"""
 
 import os
 from collections.abc import Mapping, Sequence

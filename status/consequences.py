@@ -77,7 +77,10 @@ def _fails_elsewhere(service: str, now: StackNow, failed: Collection[str]) -> bo
 
 
 def without(report: Report, failures: Failures) -> Report:
-    """Return the report without the failures and their consequences, which leaves the other problems."""
+    """Return the report with the symptoms of the failures blanked, which leaves the other problems.
+
+    Failed members stay in it, but no member keeps its reason.
+    """
     now, outputs = report.now, report.outputs
     is_out = bool(now.members) and not now.serving
     managers = set(outputs.get("swarm", {}).get("managers", ()))

@@ -1,4 +1,4 @@
-"""Sets this checkout up, so that `make up` can work: Python packages, the engine, its plugins, SSH, Docker.
+"""Sets this checkout up, so that `make up` can work: Python packages, Pulumi, its plugins, SSH, Docker.
 
 Everything is installed inside the checkout, except the distribution's packages. A second run finds everything
 in place and returns at once.

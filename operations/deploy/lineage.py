@@ -3,6 +3,8 @@
 Each copy has a `Version`, with the fingerprint of its state. A state in a directory keeps a list of the
 fingerprints that it has had, and is up to date if the servers' is among them: it may have moved on since,
 through plain Pulumi or a killed run. A state in a shared backend is up to date if the copy came from there.
+A run that begins to change the stack replaces the fingerprint with a random token, which outdates every
+other state.
 """
 
 import hashlib

@@ -23,7 +23,7 @@ class RootAccountArgs:
     """The root password, and how to reach the cluster.
 
     members: the members' servers, tried in this order when the password changes.
-    root_password: a secret; only its hash goes to the servers.
+    root_password: a secret; `ALTER USER` carries only its hash.
     """
 
     members: Sequence[SshInputs]

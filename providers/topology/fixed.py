@@ -1,4 +1,4 @@
-"""Settings that are fixed after the first complete deployment. Until then the stack holds no data."""
+"""Refuses unsafe changes after the first complete deployment. Until then the stack holds no data."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,6 +1,8 @@
 # shellcheck shell=bash
-# The register of events is a small replicated table. This file has its statements, and the session in which a
-# member runs them. The table has three kinds of rows:
+# Scheduled events (CREATE EVENT) run on one member, the runner. A small replicated table, the register, records
+# that member, the cluster-wide event_scheduler setting (the switch), and when each event last started. This
+# file has the register's statements, and the session in which a member runs them.
+# The table has three kinds of rows:
 #   db  name      status              altered                  ran
 #   ''  'runner'  its name, or -      when it was switched     the switch: 1 on, 0 off
 #   ''  'wanted'  an older member that wants to take over

@@ -1,4 +1,4 @@
-"""Copies what the binary log does not carry, and records the position from which any member can resume."""
+"""Starts the replica, records the position from which any member can resume, and copies the accounts."""
 
 from contextlib import ExitStack, suppress
 from dataclasses import asdict
@@ -119,10 +119,10 @@ def record(member: Server, state: State, applied: Position) -> None:
 def start_replica(
     config: Config, member: Server, state: State, until: Position | None = None, scope: Scope | None = None
 ) -> Relay:
-    """Starts after the last applied transaction, on whichever of the source's hosts answers. Raises
-    StopError.
+    """Starts after the last applied transaction, on whichever of the source's hosts answers.
 
-    The relay log is kept until one does.
+    Returns the proxy between the replica and the source. The old relay log is kept until a host answers.
+    Raises StopError.
     """
     replica = Replica(member)
     with ExitStack() as unless_started:
