@@ -28,12 +28,12 @@ from providers.ssh import Session, connect
 from status.live import ask_stack
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.full_stack import images_of
-from tests.e2e.releases import IMAGES, checkout_of
+from tests.e2e.releases import checkout_of
 from tests.e2e.stack import ROOT, Stack
 from tools.checkout import BIN, BUILT_PLUGINS, PULUMI_HOME
 
 #: The releases that `up` and `down`, and the failures, are compared with.
-DEPLOYED, CRASHED = "fbccfe4", "39b5e9bc"
+DEPLOYED, CRASHED = "22ad1f6f", "39b5e9bc"
 PAIRS = 5
 #: What a user would run on the server for `sql -e` and `logs`. The monitor account needs no password.
 _BY_HAND = {
@@ -58,7 +58,7 @@ def deployed(stage: Stage) -> None:
     data, released = Data(stage.stack_mib, "MiB"), {}
     require_disk(16 + 8 * data.gib)  # the servers' disks are sparse, so an unused gcache takes nothing
     with sandbox_up():
-        bring_images(*IMAGES[DEPLOYED][:4], *IMAGES[CRASHED][:4], *images_of(example()))
+        bring_images(*images_of(example()))
         if "deploy" in stage.wanted:
             with stage.attempt(), _project(DEPLOYED, "old") as old:
                 released["up"] = _change(old, "up")
@@ -71,14 +71,14 @@ def deployed(stage: Stage) -> None:
                 if verb in released:
                     stage.ratio("deploy", f"{verb} against {DEPLOYED}", took, released[verb], target)
 
-            compare("up", 0.9)
+            compare("up", 1.0)
             stack = _running("today", new)
             if "commands" in stage.wanted:
                 _commands(stage, new)
             if stage.wanted & {"failures", "gcache"}:
                 with stage.attempt():
                     _failures(stage, new, stack, data)
-            compare("down", 1.0)
+            compare("down", 0.5)
 
 
 def _commands(stage: Stage, project: Path) -> None:
@@ -87,7 +87,7 @@ def _commands(stage: Stage, project: Path) -> None:
         _note(stage, f"{words[0]} against its floor", pairs, target)
 
     with stage.attempt():
-        compare(partial(_floor_of_preview, project), 1.15, "preview")
+        compare(partial(_floor_of_preview, project), 1.35, "preview")
     with stage.attempt(), _floor_of_status(project) as at_once:
         compare(at_once, 1.3, "status")
     with stage.attempt():

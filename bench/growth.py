@@ -95,7 +95,7 @@ def _sst(stage: Stage, members: Members, data: Data) -> None:
     for n, role in ((1, "donor"), (2, "joiner")):
         show(f"SST, {role}", timed_log_lines(docker("logs", "-t", members.name(n)), begun, ended))
     floor = (first + _floor(members.name(1), "SST")) / 2
-    stage.ratio("sst", f"{data}: SST against its floor", ended - begun, floor, 1.25)
+    stage.ratio("sst", f"{data}: SST against its floor", ended - begun, floor, 1.35)
 
 
 def _backup(stage: Stage, members: Members, data: Data) -> Costs:

@@ -33,7 +33,7 @@ def example() -> dict[str, Any]:
     config = stack_file.read(EXAMPLE) | {key: dev_config()[key] for key in ("cloud", "host", "network")}
     config["servers"] |= {"protect": False, "spread": False, "domain": dev_config()["servers"]["domain"]}
     del config["monitoring"]
-    del config["database"]["slowLog"], config["database"]["users"][0]["requireTls"]  # unknown to 0.3.0
+    del config["database"]["slowLog"], config["database"]["users"][0]["requireTls"]  # as always measured
     return config
 
 

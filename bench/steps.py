@@ -186,7 +186,7 @@ ALONE = (
     Step("typed", "galera-swarm up without changes, beside pulumi preview; --help", typed),
     Step("busy", "busy servers beside 0.5.0, and how long a load balancer's port is closed", busy),
     # The production profile. Steps with the same function share its one run.
-    Step("deploy", "production: first up and down beside 0.3.0", deployed),
+    Step("deploy", "production: first up and down beside 0.6.0", deployed),
     Step("commands", "production: status and preview beside their floors; sql, ssh and logs", deployed),
     Step("failures", "production: the writer killed and all killed, beside 0.4.0", deployed),
     Step("gcache", "production: the same failures beside a gcache of 256 MB", deployed),
