@@ -1,4 +1,4 @@
-"""`rejoin` on existing servers. The broken server boots systemd, and its Docker is its owner's."""
+"""`rejoin` and `up` repair an existing server. It boots systemd, and its Docker is its owner's."""
 
 import json
 import signal
@@ -13,7 +13,7 @@ from sandbox.nodes.layout import checkout_layout
 from sandbox.nodes.plain import plain_servers
 from settings.model.backup import Backup
 from settings.model.database import Database
-from tests.e2e.broken_servers import HUNG, LOCKED
+from tests.e2e.broken_servers import FLUSH_FILTER, HUNG, LOCKED
 from tests.e2e.cloud import bring_images, sandbox
 from tests.e2e.rejoin_steps import TABLE_FILE, assert_three_managers, await_rows, cause, run, write
 from tests.e2e.stack import EngineRun, dev_config
@@ -54,16 +54,33 @@ class ExistingSite(Site):
         sandbox("plain", "remove", *SHAPES)
 
 
-@pytest.fixture
-def site(running_sandbox: None, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
-    monkeypatch.setenv("GALERA_SWARM_BACKEND", "file")
-    made = ExistingSite(NAME)
-    try:
-        made.deploy()
-        write(made)
-        yield made
-    finally:
-        made.remove()
+@pytest.fixture(scope="module")
+def site(running_sandbox: None) -> Iterator[Site]:
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        monkeypatch.setenv("GALERA_SWARM_BACKEND", "file")
+        made = ExistingSite(NAME)
+        try:
+            made.deploy()
+            write(made)
+            yield made
+        finally:
+            made.remove()
+
+
+@pytest.mark.parametrize("flush", [FLUSH_FILTER, "iptables -w -t nat -F"], ids=["filter", "nat"])
+def test_up_restores_dockers_chains_once_the_owners_containers_are_stopped(site: Site, flush: str) -> None:
+    victim, *others = site.servers()
+    rules = "{ iptables -w -S FORWARD; iptables -w -t nat -S PREROUTING; } | sort"
+    before, engines = victim.run(rules), [server.run("cat /run/docker.pid") for server in others]
+    victim.run(flush)
+    assert "Docker's iptables chains are gone" in " ".join(run(site, "status", 2).split())
+    assert "stop your own containers" in run(site, "preview")
+    victim.run("docker kill owners-app")
+    assert run(site, "up").count("restarting Docker") == 1
+    assert victim.run(rules) == before
+    assert [server.run("cat /run/docker.pid") for server in others] == engines
+    await_rows(site)
+    victim.run("docker start owners-app")
 
 
 def test_a_server_rejoins_after_a_killed_run_and_keeps_what_is_its_owners(site: Site) -> None:
