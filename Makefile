@@ -251,7 +251,7 @@ endef
 test-stock: setup ## Aerospike's and Percona XtraDB Cluster's tests on the published images; needs a container registry
 	@export GALERA_SWARM_STOCK_IMAGES=1; $(call pytest-lines,stock,tests/e2e/services/test_aerospike.py tests/e2e/galera_service/test_percona.py,-m e2e)
 
-test-vm: setup ## virtual machines under QEMU: up, port scan, reboots with a late disk and with locked LUKS devices, down
+test-vm: setup ## virtual machines under QEMU: up, port scan, ingress ports, lack of memory, reboots with a late disk and with locked LUKS devices, down
 	@$(call pytest-lines,vm,tests/vm,-s)
 
 faults: setup ## break the running cluster on purpose and measure its recovery
