@@ -15,6 +15,7 @@
 #   in_step    the backlog value at which nothing was waiting to be applied
 
 . "${BASH_SOURCE[0]%/*}/locks.sh"
+. "${BASH_SOURCE[0]%/*}/hung_disk.sh"
 
 : "${stall_interval:=0.6}"
 # These thresholds are in consecutive idle samples. They are counted, not timed, so that a busy or frozen
@@ -86,7 +87,11 @@ examine_stall() { # POSITION
     [[ ! -e $claim_file ]] || was_writer=yes
     local -A cpu_time_of=() switches_of=() was_runnable=()
     exec {lock}>"$run_dir/stall.lock" && take_lock "$lock" now && is_position_unchanged || return 0
-    [[ $flow != mute ]] || pauses_all_others || { pause 1 && return; }
+    if [[ $flow == mute ]]; then
+        ! handle_hung_disk || return 0
+        clear_stall
+        pauses_all_others || { pause 1 && return; }
+    fi
     sample_activity # This is the baseline for the next sample.
     relax_flow_control
     while pause "$stall_interval" && is_position_unchanged; do
@@ -95,7 +100,7 @@ examine_stall() { # POSITION
         0) idle=0 ;;
         # A sample of a mute server counts twice, since its timeout has already taken seconds.
         1) if [[ $flow == mute ]]; then ((idle += 2)); else ((++idle)); fi ;;
-        *) continue ;;
+        *) if handle_hung_disk; then break; else continue; fi ;;
         esac
         is_position_unchanged || break
         relax_flow_control
