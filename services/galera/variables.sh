@@ -48,6 +48,10 @@ declare node_address
 declare server_pid
 # The PID of the `tail` that copies the server's log to the container's log. start_server sets it.
 declare log_pid
+# The functions that run in the background for as long as the container. start_job adds to them.
+declare -a member_jobs
+# The PIDs of job_restart_loop and guard_resources. start_supervision sets them.
+declare -a supervision_pids
 # The server's exit status. wait_for_server sets it, and await_server turns it into the container's status.
 declare server_status
 # This is not empty once the container has been asked to stop. on_stop sets it.

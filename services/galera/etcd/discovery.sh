@@ -23,7 +23,7 @@ start_discovery() {
     [[ ${GALERA_ETCD-} =~ ^[A-Za-z0-9.-]+:[0-9]+(,[A-Za-z0-9.-]+:[0-9]+)*$ ]] || { say "GALERA_ETCD names no etcd" && exit 1; }
     announced_address=$(own_address)
     register_member
-    registration_loop &
+    start_job registration_loop
 }
 
 # Revokes the lease after the server has exited, so that peers need not wait for it to expire.

@@ -158,6 +158,8 @@ listen_forever() { # PORT PROGRAM
     done
 }
 
+answer_peers() { listen_forever "$exchange_port" "$program_dir/answer"; }
+
 # Load balancers poll so often that a process per request would cost more than everything else here.
 serve_health_checks() {
     local listener=$program_dir/lb-door handler=$program_dir/lb-health

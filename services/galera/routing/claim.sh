@@ -12,7 +12,7 @@ readonly cut_after=5 release_after=15
 # that role in each new view. The FIFO `news` wakes it, and slow work runs in jobs, because clients wait until
 # a new view is handled. The read times out only to notice that the polling has stopped.
 routing_loop() {
-    local result view="" contender_pid="" poller_pid="" wakeup_fd
+    local result view=- contender_pid="" poller_pid="" wakeup_fd routing_pid=$BASHPID
     exec {wakeup_fd}<>"$run_dir/news"
     while :; do
         read -r -t "$wakeup_timeout" -u "$wakeup_fd" _
@@ -29,7 +29,7 @@ routing_loop() {
         else
             result=""
         fi
-        if [[ $result != "$view" ]]; then
+        if [[ $result != "$view" ]] || { [[ -n $view ]] && ! is_job_running "$contender_pid"; }; then
             view=$result
             stop_job "$contender_pid"
             if [[ -n $view ]]; then
@@ -42,8 +42,11 @@ routing_loop() {
     done
 }
 
-# Returns 0 if that job of this shell still runs.
+# Returns 0 if that job still runs.
 is_job_running() { [[ -n $1 ]] && kill -0 "$1" 2>/dev/null; } # PID
+
+# If routing_loop dies, its jobs must end, because its successor starts its own.
+is_routing() { is_job_running "${routing_pid:-$$}"; }
 
 stop_job() { # PID
     [[ -z $1 ]] || { kill "$1" && wait "$1"; } 2>/dev/null
@@ -56,7 +59,7 @@ contend_for_writer() { # OLDER YOUNGER
     local -A silent_since=() refusals=() unanswered_since=()
     trap '' PIPE
     [[ -z $older$younger ]] || coproc status_client { exec perl "$program_dir/lb-ask" "$health_port" 2>/dev/null; }
-    while :; do
+    while is_routing; do
         apply_writer_rules
         pause "$interval"
     done

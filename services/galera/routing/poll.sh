@@ -113,7 +113,7 @@ evaluate_failed_poll() {
 health_poll_loop() {
     local poll_pid="" session_polls=0 poll_in="" poll_out="" synced_answer="" position=- suspected="" examiner_pid="" late_polls=0 queued_polls=0 ticks="" refused_polls=0 health_when_refused=no
     trap '' PIPE # A closed session is reopened.
-    while :; do
+    while is_routing; do
         update_health_cache
         pause 0.8
     done

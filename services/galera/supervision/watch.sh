@@ -23,9 +23,6 @@ readonly log_limit=$((8 * 1024 * 1024)) no_quorum_delay=2 reconnect_timeout=60 b
 watch_server() {
     local result current_phase before="" nonprimary_since=0 unresponsive_since=0 tick=0 failed_checks=0 no_primary_since=0 aborted_since=0
     local lineage_view="" lineage_queries_left=0 stuck_since=0 lineage_seqno=-1 split="" split_reported="" exchange="" exchange_since=0
-    watch_donor_transfers &
-    guard_memory &
-    follow_peers &
     while kill -0 "$server_pid" 2>/dev/null; do
         pause 1
         ((++tick))
@@ -47,6 +44,7 @@ watch_server() {
         ((tick % 5)) || check_unresponsive "$current_phase"
         ((tick % 5)) || [[ $current_phase != @(primary|nonprimary) ]] || renew_certificates
         ((tick % 5)) || [[ $current_phase != primary ]] || apply_tls_requirement
+        ((tick % 5)) || check_notifications
         # On a full disk, a server is slow to leave after a lost vote.
         ((tick % 5)) || { mark_inconsistent; trim_log; }
         ((tick % 5)) || reset_backlog_if_full

@@ -14,7 +14,7 @@ PARTS = (
     *("member", "view", "state", "vote", "exchange", "discovery", "flavor"),
     *("watch", "donor", "split", "server", "birth", "scripts", "evidence", "decide", "writer", "leaving"),
     *("claim", "schedule", "register", "events", "upgrade", "tls", "stall", "activity", "voted_out"),
-    *("read_only", "slow_log", "schema_sync", "balancers", "work", "donor_choice", "memory"),
+    *("read_only", "slow_log", "schema_sync", "balancers", "work", "donor_choice", "memory", "resources"),
 )
 
 #: Written for /bin/sh, which starts in half the time.

@@ -1,0 +1,116 @@
+# shellcheck shell=bash
+# Keeps a member working when it runs out of processes or file descriptors.
+#
+# A shell that cannot start a process retries for 15 s, and then exits. So the background jobs are started
+# again when they end. If that fails too, the shortage lasts, and the server is restarted, which frees its
+# threads. $run_dir/job-NAME holds the PID of each job.
+
+readonly descriptor_samples=10 # The samples are a second apart.
+
+# Starts a job that is kept running until the container ends.
+start_job() { # FUNCTION
+    member_jobs+=("$1")
+    start_missing_jobs "$1"
+}
+
+start_missing_jobs() { # FUNCTION...
+    local result job
+    for job; do
+        read_note "$run_dir/job-$job"
+        ! is_job_running "${result// /}" || continue
+        "$job" &
+        printf '%10d\n' "$!" 1<>"$run_dir/job-$job" # Writing in place needs no free space.
+    done
+}
+
+start_supervision() {
+    rm -f "$run_dir"/{notification_lost,job-watch_server}
+    job_restart_loop &
+    supervision_pids=("$!")
+    guard_resources "$!" &
+    supervision_pids+=("$!")
+}
+
+# The server's other jobs end by themselves.
+stop_supervision() {
+    local result
+    { kill -KILL "${supervision_pids[@]}"; wait "${supervision_pids[@]}"; } 2>/dev/null
+    read_note "$run_dir/job-watch_server"
+    kill -KILL "${result// /}" 2>/dev/null
+}
+
+job_restart_loop() {
+    while kill -0 "$server_pid" 2>/dev/null; do
+        start_missing_jobs "${member_jobs[@]}" watch_server watch_donor_transfers guard_memory follow_peers
+        pause 1
+    done
+}
+
+# The server goes on if it cannot run notify, and does not repeat the call. Peers and load balancers would then
+# get an outdated state. The codes are EAGAIN, ENOMEM, ENFILE, EMFILE, and those of a shell that cannot fork.
+check_notifications() {
+    ! grep -qE 'Notification command failed: (11|12|23|24|126|254) ' "$log_file" || : >"$run_dir/notification_lost"
+}
+
+# ---- Nothing below starts a process. ----
+
+guard_resources() { # PID of job_restart_loop
+    local lacking samples=0
+    while pause 1 && kill -0 "$server_pid" 2>/dev/null; do
+        if is_out_of_descriptors; then ((++samples)); else samples=0; fi
+        if ((samples >= descriptor_samples)); then
+            lacking="file descriptors"
+        elif ! is_job_running "$1"; then
+            lacking=processes
+        elif [[ -e $run_dir/notification_lost ]]; then
+            lacking="processes, memory or file descriptors"
+        else
+            continue
+        fi
+        if may_restart_server; then
+            kill -0 "$server_pid" 2>/dev/null || return 0 # job_restart_loop ends with the server.
+            restart_exhausted_server "$lacking"
+            return
+        fi
+        pause 2
+    done
+}
+
+# Such a server stays in the cluster, but accepts no connection.
+is_out_of_descriptors() {
+    local text=""
+    local -a descriptors
+    ! was_just_synced || return 1
+    { IFS= read -r -d '' text <"$proc_dir/$server_pid/limits"; } 2>/dev/null
+    [[ $text =~ Max\ open\ files\ +([0-9]+) ]] || return 1
+    descriptors=("$proc_dir/$server_pid"/fd/*)
+    ((${#descriptors[@]} >= BASH_REMATCH[1]))
+}
+
+# Returns 1 during a state transfer, a backup or a shutdown. It reads the log, since notify may have failed.
+may_restart_server() {
+    local result line state=""
+    read_phase
+    [[ $result != stopping && ! -e $run_dir/step_down ]] || return 1
+    while IFS= read -r line; do
+        [[ $line != *@(Shifting|Restored\ state)\ *' -> '* ]] || state=${line##* -> }
+    done <"$log_file"
+    read_note "$run_dir/status"
+    case $state in
+    SYNCED*) ;;
+    OPEN*) [[ -e $run_dir/was_primary ]] ;;
+    "") [[ $result == synced* ]] ;; # The log was truncated, or crash recovery is running.
+    *) return 1 ;;
+    esac
+}
+
+restart_exhausted_server() { # WHAT_IT_LACKS
+    local text
+    TZ=UTC printf -v text '%(%F %T)T UTC: Restarted the server, because this member ran out of %s' -1 "$1"
+    printf '%s [v1 out-of-resources]\n' "$text" >"$run_dir/incident"
+    report out-of-resources "$text"
+    : >"$run_dir/step_down"
+    echo stopping >"$run_dir/phase" && wake_routing_loop # The server cannot report that itself.
+    kill -TERM "$server_pid"
+    kill_when_idle "$server_pid"
+}
