@@ -10,6 +10,8 @@ import os
 import re
 import struct
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from sandbox.nodes.disks import Disks
@@ -31,25 +33,32 @@ class WritesKeptError(HostError):
 
 def drop_unsynced_writes(docker: Docker, layout: Layout, guest_id: int) -> Path:
     """Shut down the data disk of a frozen server, and return its loop device. Raises WritesKeptError."""
+    try:
+        with data_filesystem(docker, layout, guest_id) as (loop, directory):
+            fcntl.ioctl(directory, _SHUTDOWN, _NO_LOG_FLUSH)
+    except OSError as error:
+        message = f"this kernel cannot shut its filesystem down ({error}); try host.dataDisk.filesystem: ext4"
+        raise WritesKeptError(message) from error
+    return loop
+
+
+@contextmanager
+def data_filesystem(docker: Docker, layout: Layout, guest_id: int) -> Iterator[tuple[Path, int]]:
+    """Yield the loop device of a server's data disk, and an open directory on it. Raises WritesKeptError."""
     record = docker.inspect("container", layout.container(guest_id))
     if record is None or record["Config"]["Labels"].get(SANDBOX_LABEL) != layout.sandbox_id:
         message = "it is not a server of this sandbox"
         raise WritesKeptError(message)
     disks, process = Disks(layout.disks), Path("/proc", str(record["State"]["Pid"]))
     loop = disks.loop_of(disks.file(guest_id, _DISK))
+    directory = os.open(f"{process}/root{_DATA}", os.O_RDONLY | os.O_DIRECTORY)
     try:
-        directory = os.open(f"{process}/root{_DATA}", os.O_RDONLY | os.O_DIRECTORY)
-        try:
-            if loop is None or not _is_on(loop, directory, process):
-                message = f"its {_DATA} is not directly on a data disk of its own"
-                raise WritesKeptError(message)
-            fcntl.ioctl(directory, _SHUTDOWN, _NO_LOG_FLUSH)
-        finally:
-            os.close(directory)
-    except OSError as error:
-        message = f"this kernel cannot shut its filesystem down ({error}); try host.dataDisk.filesystem: ext4"
-        raise WritesKeptError(message) from error
-    return loop
+        if loop is None or not _is_on(loop, directory, process):
+            message = f"its {_DATA} is not directly on a data disk of its own"
+            raise WritesKeptError(message)
+        yield loop, directory
+    finally:
+        os.close(directory)
 
 
 def _is_on(loop: Path, directory: int, process: Path) -> bool:

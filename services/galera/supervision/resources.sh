@@ -3,7 +3,7 @@
 #
 # A shell that cannot start a process retries for 15 s, and then exits. So the background jobs are started
 # again when they end. If that fails too, the shortage lasts, and the server is restarted, which frees its
-# threads. $run_dir/job-NAME holds the PID of each job.
+# threads. A file in $run_dir holds the PID of each job.
 
 readonly descriptor_samples=10 # The samples are a second apart.
 

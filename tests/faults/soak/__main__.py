@@ -1,6 +1,6 @@
 """Injects faults into a stack while it does something else. The stack and its history stay for the next run.
 
-Exit code 1: a write was lost, or the cluster did not heal. 3: only a lock, the archive or `status` was wrong.
+Exit code 1: a write was lost, or the cluster did not heal. 3: any other finding.
 """
 
 import argparse

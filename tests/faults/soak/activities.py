@@ -12,13 +12,11 @@ from tests.e2e.cluster import Member
 from tests.e2e.stack import await_condition
 from tests.faults.soak import absence
 from tests.faults.soak.clients import Clients
-from tests.faults.soak.site import PATIENCE_SECONDS, Server, Site, processes
+from tests.faults.soak.site import MEMBER, PATIENCE_SECONDS, Server, Site, processes
 
 #: The servers on which the activity is running now. It has to answer while they are frozen.
 Sign = Callable[[], list[Server]]
 INTERRUPTED_COPY = "soak_interrupted"
-#: Not the server on which `up` validates a configuration.
-_MEMBER = r"^\S*mariadbd \S+ --wsrep-cluster-address="
 _SCRATCH_SERVER = r"^(mbstream -x -C|mariadb-backup --prepare|mariadbd --defaults-file=\S+/restored/)"
 
 
@@ -63,6 +61,15 @@ class Scene:
         return lambda: [
             server for _, server in before ^ processes(site.servers(), pattern).items() if not work.done()
         ]
+
+
+def writing(scene: Scene) -> Sign:
+    """Only the clients work. The fault strikes the writer first."""
+    site = scene.site
+    taken = writers(site.outputs)
+    hosts = {member.hostname for member in site.cluster.members if member.name in taken}
+    servers = [server for server in site.servers() if server.name in hosts]
+    return lambda: servers
 
 
 def ddl(scene: Scene, behind: Member | None = None) -> Sign:
@@ -127,11 +134,11 @@ def ist(scene: Scene) -> Sign:
 
 def rolling_up(scene: Scene) -> Sign:
     options = "[mariadb]\nlong_query_time = {}\n".format
-    return scene.change("database.myCnf", (options(8), options(9)), _MEMBER)
+    return scene.change("database.myCnf", (options(8), options(9)), MEMBER)
 
 
 def scaling(scene: Scene) -> Sign:
-    return scene.change("servers.count", (3, 4), _MEMBER)
+    return scene.change("servers.count", (3, 4), MEMBER)
 
 
 def feature(scene: Scene) -> Sign:
@@ -141,16 +148,17 @@ def feature(scene: Scene) -> Sign:
 def member_down(scene: Scene) -> Sign:
     scene.absent = scene.reader()
     scene.site.cluster.stop(scene.absent)
-    return scene.running(_MEMBER)
+    return scene.running(MEMBER)
 
 
 def member_parked(scene: Scene) -> Sign:
     scene.absent = scene.reader()
     absence.park(scene.site.cluster, scene.absent)
-    return scene.running(_MEMBER)
+    return scene.running(MEMBER)
 
 
 _ALL = (
+    writing,
     ddl,
     ddl_and_dump,
     backup,

@@ -13,7 +13,8 @@ from sandbox.nodes.disks import Disks
 from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.layout import PRIVATE_GATEWAY, PRIVATE_SUBNET, checkout_layout
 from sandbox.nodes.power import Power
-from tests.faults.soak.site import Server, processes
+from tests.faults.soak import sickness
+from tests.faults.soak.site import MEMBER, Server, processes
 
 DATABASE_SERVER = r"^\S*mariadbd "
 _FILLER = "/var/lib/docker/filler"
@@ -70,19 +71,50 @@ def full_disk(victims: list[Server], strikes: Strikes) -> None:
     _together(victims, lambda victim: victim.run(_FILL))
 
 
+def hung_disk(victims: list[Server], strikes: Strikes) -> None:
+    strikes()
+    _together(victims, sickness.hang_disk)
+
+
+def _shortage(limit: Callable[[Server, int], None]) -> Callable[[list[Server], Strikes], None]:
+    def fault(victims: list[Server], strikes: Strikes) -> None:
+        found = {server: pid for pid, server in processes(victims, MEMBER).items()}
+
+        def strike(server: Server) -> None:
+            try:
+                limit(server, found[server])
+            except (OSError, AssertionError):
+                if sickness.is_running(found[server]):  # otherwise the activity or the fault has ended it
+                    raise
+
+        if found:
+            strikes()
+        _together(list(found), strike)
+
+    return fault
+
+
 def undo(servers: list[Server]) -> None:
     """End every fault, also one that a killed run has left."""
     layout = checkout_layout()
     power = Power(layout, Docker(), Disks(layout.disks))
     reconnect = _ISOLATE.replace(" -A ", " -D ")
+    _together(servers, sickness.cure)
     _together(servers, lambda server: power.change(server.guest_id, "on"))
     _together(servers, lambda server: server.run(f"{reconnect}; rm -rf {_FILLER}"))
 
 
+SHORTAGES = {
+    "low-memory": _shortage(sickness.limit_memory),
+    "no-descriptors": _shortage(sickness.limit_descriptors),
+    "no-processes": _shortage(sickness.limit_processes),
+}
 FAULTS = {
     "kill": kill,
     "power-cut": power_cut,
     "freeze": freeze,
     "partition": partition,
     "full-disk": full_disk,
+    "hung-disk": hung_disk,
+    **SHORTAGES,
 }

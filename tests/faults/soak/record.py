@@ -1,5 +1,6 @@
 """The answers that the clients got, and whether a member or a restored copy agrees with them."""
 
+import itertools
 import json
 import threading
 import time
@@ -72,6 +73,10 @@ class Record:
 
     def acknowledged(self, since: float, until: float = float("inf")) -> int:
         return sum(write.outcome == "acknowledged" and since <= write.ended <= until for write in self.writes)
+
+    def longest_pause(self, since: float) -> float:
+        ends = sorted(write.ended for write in self.writes if write.outcome == "acknowledged")
+        return max(after - before for before, after in itertools.pairwise(ends) if after > since)
 
     def faults_of_member(self, held: Contents) -> list[str]:
         writes = self.writes

@@ -2,7 +2,7 @@
 
 import subprocess
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
@@ -13,18 +13,20 @@ from tests.e2e.balancer_clients import balancer_ports
 from tests.e2e.cluster import Member
 from tests.e2e.pools import LEADER, Pools, create_account, double_holders
 from tests.e2e.stack import ROOT, await_condition
-from tests.faults.soak import absence, checks
+from tests.faults.soak import absence, checks, sickness
 from tests.faults.soak.activities import ACTIVITIES, Scene, Sign
 from tests.faults.soak.clients import TIMEOUT_SECONDS, Clients
-from tests.faults.soak.faults import DATABASE_SERVER, FAULTS, undo
+from tests.faults.soak.faults import DATABASE_SERVER, FAULTS, SHORTAGES, undo
 from tests.faults.soak.journal import EXTENTS, Journal, Plan, Result
 from tests.faults.soak.record import Record
-from tests.faults.soak.site import PATIENCE_SECONDS, Server, Site, print_progress, processes
+from tests.faults.soak.site import MEMBER, PATIENCE_SECONDS, Server, Site, print_progress, processes
 
 #: An activity may begin after the command that causes it.
 _AFTER_COMMAND_SECONDS = 90
 #: Otherwise every restore would replay more rounds, and each long DDL among them.
 _ROUNDS_PER_BACKUP = 6
+#: Until a sick member is Synced again: from the start of a shortage, or from the end of its disk's hang.
+_PROMISED_SECONDS = 120
 
 
 def prepare(site: Site, journal: Journal) -> list[str]:
@@ -43,6 +45,15 @@ def prepare(site: Site, journal: Journal) -> list[str]:
             Result("the check before resuming", "the stack as it was left", findings={"data": damage})
         )
     return damage
+
+
+def _late(what: str, condition: Callable[[], bool], since: float) -> Iterator[str]:
+    while not condition():
+        if time.time() - since > _PROMISED_SECONDS:
+            yield f"not within {_PROMISED_SECONDS} s: {what}"
+            return
+        time.sleep(0.5)
+    print_progress(f"  {what} after {time.time() - since:.0f} s")
 
 
 class Round:
@@ -141,6 +152,9 @@ class Round:
         plan.chance("victims").shuffle(servers)
         servers.sort(key=lambda server: server not in busy)
         victims = servers[: EXTENTS[plan.extent]]
+        if (plan.activity, plan.extent) == ("writing", "one") and plan.fault in (*SHORTAGES, "hung-disk"):
+            self._find("delay", self._keep_sick(scene, victims))
+            return
         self.result.hit = self._inject(scene, victims, sign)
         if plan.chance("again").random() < 0.25:
             victims = [server for server in self.site.servers() if server in victims]
@@ -161,6 +175,28 @@ class Round:
         finally:
             undo([server for server in self.site.servers() if server in victims])
         return bool(set(busy) & set(victims))
+
+    def _keep_sick(self, scene: Scene, writer: list[Server]) -> Iterator[str]:
+        """A shortage lasts until the product has ended the server, and a hang until another member writes."""
+        (pid,), fault = processes(writer, MEMBER), self.plan.fault
+        struck = since = time.time()
+        try:
+            FAULTS[fault](writer, lambda: None)
+            self.result.hit = True
+            print_progress(f"  {fault} on {writer[0].name}")
+            self._green.append(scene.pool.submit(self._green_status))
+            if fault in SHORTAGES:
+                yield from _late("the server's end", lambda: not sickness.is_running(pid), since)
+            else:
+                yield from _late("the server's end", lambda: sickness.is_killed(pid), since)
+                hung = time.time()
+                yield from _late("writes beside it", lambda: self.record.acknowledged(hung) >= 20, since)
+                since = time.time()
+        finally:
+            undo(writer)
+        yield from _late("all Synced", self.site.cluster.synced, since)
+        self._await_writes()
+        print_progress(f"  the longest write pause was {self.record.longest_pause(struck):.1f} s")
 
     def _green_status(self) -> tuple[float, float] | None:
         """Return when `status` started and ended, if it found the database healthy."""

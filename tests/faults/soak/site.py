@@ -32,6 +32,8 @@ _SETTINGS = {
 #: How long a recovery, or any other step of a round, may take.
 PATIENCE_SECONDS = int(os.environ.get("GALERA_SWARM_SOAK_PATIENCE") or 420)
 _COMMAND_SECONDS = 4 * PATIENCE_SECONDS
+#: A member's database server, not the one on which `up` validates a configuration.
+MEMBER = r"^\S*mariadbd \S+ --wsrep-cluster-address="
 
 
 def print_progress(text: str) -> None:
