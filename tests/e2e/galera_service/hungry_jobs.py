@@ -55,11 +55,16 @@ JOBS = {
         [*(f"SET @v{number} = REPEAT('x', 1000000)" for number in range(20)), "DO SLEEP(5)"], sessions=60
     ),
 }
+CREATE_ACCOUNT = (
+    f"CREATE DATABASE IF NOT EXISTS {ACCOUNT}",
+    f"GRANT ALL ON {ACCOUNT}.* TO {ACCOUNT} IDENTIFIED BY 'word'",
+)
+GUARD_SESSION = "SELECT 1 FROM information_schema.processlist WHERE user = 'mysql' AND time > 0"
 
 
 def create_account(members: Members) -> None:
-    members.sql(1, f"CREATE DATABASE IF NOT EXISTS {ACCOUNT}")
-    members.sql(1, f"GRANT ALL ON {ACCOUNT}.* TO {ACCOUNT} IDENTIFIED BY 'word'")
+    for statement in CREATE_ACCOUNT:
+        members.sql(1, statement)
 
 
 def limit_memory(members: Members, n: int, megabytes: int) -> None:
@@ -72,18 +77,16 @@ def await_guard(members: Members, n: int) -> None:
 
     A member notices a new limit within a second, and then opens the session that ends others.
     """
-    asked = "SELECT 1 FROM information_schema.processlist WHERE user = 'mysql' AND time > 0"
-    eventually("the guard's session", lambda: bool(members.sql(n, asked)))
+    eventually("the guard's session", lambda: bool(members.sql(n, GUARD_SESSION)))
 
 
-def run(members: Members, n: int, job: Job, seconds: int = 120) -> list[pymysql.Error]:
-    """Runs the job on a member, and returns the errors of its sessions."""
-    address = members.address(n)
+def run(job: Job, host: str, port: int = 3306) -> list[pymysql.Error]:
+    """Returns the errors of the job's sessions."""
 
     def run_session(_: int) -> pymysql.Error | None:
         try:
             session = Connection(
-                host=address, user=ACCOUNT, password="word", database=ACCOUNT, read_timeout=seconds
+                host=host, port=port, user=ACCOUNT, password="word", database=ACCOUNT, read_timeout=120
             )
             with session, session.cursor() as cursor:
                 for statement in job.statements:

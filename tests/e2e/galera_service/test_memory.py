@@ -93,7 +93,7 @@ def test_a_retried_job_loses_its_sessions_and_nobody_else_does(members: Members,
     with Ledger(members, (1,)) as ledger, members.connection(1, 60) as bystander:
         since = time.monotonic()
         for _ in range(10 if job == "user variables" else 2):
-            assert hungry_jobs.run(members, 1, JOBS[job]), "the job should not fit"
+            assert hungry_jobs.run(JOBS[job], members.address(1)), "the job should not fit"
         bystander.ping(reconnect=False)
         print(f"{job}: no write for {ledger.longest_gap(since):.1f} s; {used_mb(members)} MB in use")
     eventually("the report", lambda: incident(members).code == "memory-short")

@@ -175,7 +175,7 @@ def test_a_job_needs_too_much_memory(watching: Watching, diary: Diary) -> None:
     hungry_jobs.create_account(members)
     hungry_jobs.limit_memory(members, 1, 1000)
     hungry_jobs.await_guard(members, 1)
-    assert hungry_jobs.run(members, 1, hungry_jobs.JOBS["user variables"])
+    assert hungry_jobs.run(hungry_jobs.JOBS["user variables"], members.address(1))
     diary.await_came("SessionsEndedForMemory")
     named = f"ended sessions of the account {hungry_jobs.ACCOUNT}"
     eventually(
