@@ -249,12 +249,13 @@ MODULES = (
         "galera_service/stall",
         8,
         31,
-        _members("supervision/stall", "supervision/activity", "supervision/locks"),
+        _members("supervision/stall", "supervision/activity", "supervision/locks", "supervision/hung"),
     ),
     Module("galera_service/applications", 5, 10, _members("supervision/stall", "supervision/locks")),
     Module(
         "galera_service/memory", 5, 15, f"{_members('supervision/memory')} components/host/shell/thrashing.sh"
     ),
+    Module("galera_service/resources", 3, 15, _members("supervision/resources")),
     Module("galera_service/installers", 5, 40, "tests/e2e/galera_service/applications/"),
     Module("galera_service/tls", 5, 12, _members("server/tls", "transfer/wsrep_sst")),
     Module(
