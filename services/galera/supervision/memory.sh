@@ -179,8 +179,9 @@ read_growth_by_thread() {
 
 # ---- ending sessions ---------------------------------------------------------------------------------------
 
-# Ends the largest sessions, until half of what clients hold is free, and at least the reserve twice. Once a
-# quarter of the reserve is gone, the others would soon take the rest, so they are ended too. It spares:
+# Ends the largest session, and further ones until the reserve is free twice over. If the largest holds less than
+# half of what clients hold, or a quarter of the reserve is gone, the others would take the rest before the next
+# examination, so they are ended too. It spares:
 # - all sessions, if together they hold too little to matter, as when another program has taken the memory;
 # - a session with less than 1 MiB, or less than a quarter of the largest;
 # - our own accounts, and the sessions that send the binary log to replicas;
@@ -204,7 +205,8 @@ kill_largest_sessions() {
             IF client.is_ending THEN
                 SET freed = freed + client.size;
             ELSEIF client.total >= $((reserve / 2)) AND client.size >= client.largest / 4
-                    AND freed < GREATEST($((reserve - spare)), client.total / $((spare < -reserve / 4 ? 1 : 2))) THEN
+                    AND (freed < GREATEST($((reserve - spare)), client.largest)
+                        OR $((spare < -reserve / 4)) OR client.largest < client.total / 2) THEN
                 SET refused = 0;
                 KILL CONNECTION client.id;
                 IF NOT refused THEN
