@@ -350,7 +350,13 @@ class Ledger:
         wanted = {row for _, row in self.acknowledged}
         assert wanted, "nothing was written"
         for n in numbers:
-            have = {str(row[0]) for row in self.members.sql(n, "SELECT id FROM ledger.rows_")}
+            # A Synced member may still be applying the last rows.
+            deadline = time.monotonic() + 30
+            while True:
+                have = {str(row[0]) for row in self.members.sql(n, "SELECT id FROM ledger.rows_")}
+                if wanted <= have or time.monotonic() > deadline:
+                    break
+                time.sleep(0.25)
             assert wanted <= have, f"galera-{n} lost {len(wanted - have)} of {len(wanted)} acknowledged rows"
 
 
