@@ -77,9 +77,10 @@ balancer_host_patterns() {
 }
 
 # Prints an SQL condition for sessions from these hosts. If drain_stopping_balancers has set only_existing,
-# the condition leaves out sessions that start later.
+# the condition leaves out sessions that start later. It also leaves out those of spared_user.
 host_condition() { # PATTERNS
     printf "(host LIKE '%s')%s" "${1// /\' OR host LIKE \'}" "${only_existing:+ AND id < CONNECTION_ID()}"
+    [[ -z ${spared_user-} ]] || printf " AND user <> '%s'" "$spared_user"
 }
 
 # Returns 0 if every load balancer has checked strictly after TIME, since times are recorded in whole seconds.
