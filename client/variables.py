@@ -12,6 +12,7 @@ from services.agent_common.masking import printable
 _EXEMPT = (
     "event_scheduler|read_only|require_secure_transport|proxy_protocol_networks|replicate_.*|gtid_.*_(pos|state)"
     "|wsrep_(desync|reject_queries|gtid_domain_id|provider_.*|start_position)"
+    "|slave_(net_timeout|transaction_retries)"
     "|auto_increment_(increment|offset)|innodb_.*_(now|abort)|innodb_monitor_.*|innodb_ft_aux_table"
 )
 #: Prints the member's options for `client.accounts.administer`. The last of a name wins, as in the server.

@@ -1,8 +1,11 @@
 """Tests which variables count as changed, and what the warning advises."""
 
+import re
+
 import pytest
 
-from client.variables import Changed, changed_variables, variable_warning
+from client.variables import READ, Changed, changed_variables, variable_warning
+from tools.checkout import SOURCE
 
 
 def row(value: str, default: str = "", *, is_text: bool = False, has_option: bool = True) -> str:
@@ -44,3 +47,11 @@ def test_changed(name: str, read: str, options: dict[str, str], expected: tuple[
 )
 def test_advice(changed: Changed, advice: str) -> None:
     assert advice in variable_warning(changed, ["galera-1"])
+
+
+def test_what_the_replication_agent_sets_is_not_reported() -> None:
+    agent = (SOURCE / "services/replication/replication_agent/replica.py").read_text()
+    names = re.findall(r"GLOBAL (\w+) =", agent)
+    (exempt,) = re.findall(r"NOT REGEXP '(.*)'", READ)
+    assert names
+    assert [name for name in names if not re.search(exempt, name)] == []
