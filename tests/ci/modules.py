@@ -10,7 +10,7 @@ SOAK = "tests/e2e/test_soak.py"
 README = "tests/e2e/test_readme.py"
 #: The rotation has this many shifts. The number is prime: landings that each advance the rotation by two or
 #: three turns still reach every shift.
-SHIFTS = 41
+SHIFTS = 43
 #: The most that one shift may hold, in minutes of one lane, unless it is a single module.
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
@@ -315,7 +315,7 @@ MODULES = (
     Module("galera_stack/upgrade", 12, 6, f"{_members('server/upgrade')} providers/galera/upgrade_path.py"),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
     Module("existing_servers", 11, 22, _EXISTING),
-    Module("login_habits", 20, 32, "providers/ssh/remote_command.py providers/ssh/path/ tools/proxies.py"),
+    Module("login_habits", 35, 41, "providers/ssh/remote_command.py providers/ssh/path/ tools/proxies.py"),
     Module("first_use", 16, 26, _FIRST_USE),
     Module(
         "existing_repairs",
@@ -330,7 +330,7 @@ MODULES = (
     Module("team", 7, 17, f"{_STATE_COPY} providers/ssh/ components/existing_servers.py"),
     Module("recover_state", 4, 6, f"{_STATE_COPY} operations/rotation/ssh_key.py"),
     # Stacks with further services.
-    Module("services/aerospike", 12, 19, "components/aerospike/ providers/aerospike/ services/aerospike/"),
+    Module("services/aerospike", 12, 32, "components/aerospike/ providers/aerospike/ services/aerospike/"),
     Module("services/alerts", 14, 11, _MONITORING),
     Module("services/backup_copy", 6, 20, "operations/backup/copy providers/backup/password.py"),
     Module(
@@ -372,7 +372,7 @@ MODULES = (
     Module(
         "plain_pulumi", 10, 23, "components/safeguards.py providers/destroy_guard.py providers/lock/plain"
     ),
-    Module("pulumi_commands", 7, 40, "components/last_outputs.py components/renamed_ settings/deployed.py"),
+    Module("pulumi_commands", 10, 42, "components/last_outputs.py components/renamed_ settings/deployed.py"),
     Module(
         "forced_replacement",
         1,
@@ -406,7 +406,7 @@ MODULES = (
     Module("aged", 7, 30, "providers/swarm/node_certificates.py"),
     Module("power_cut", 2, 13, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
     Module(
-        "new_repository", 6, 38, "components/backup/ components/swarm_service.py components/service_spec.py"
+        "new_repository", 6, 19, "components/backup/ components/swarm_service.py components/service_spec.py"
     ),
     Module("readme_elsewhere", 40, 39, "README.md tests/e2e/fresh_machine.py", alone=True),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),
