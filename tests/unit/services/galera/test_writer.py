@@ -1,9 +1,11 @@
 """The choice of the writer, health check responses, and how a member drains its clients."""
 
+import re
 import time
 
 import pytest
 
+from tests.member_scripts import SOURCE
 from tests.unit.services.galera.balancer import FIRST, SECOND, answer
 from tests.unit.services.galera.shell import Shell
 
@@ -89,6 +91,15 @@ def test_each_poll_is_recorded_with_its_status(shell: Shell) -> None:
 def test_without_load_balancers_a_drain_does_not_wait(shell: Shell) -> None:
     (shell.run_dir / "asked").mkdir()
     assert shell.run("drain; echo done") == "done"
+
+
+def test_the_drain_before_a_backup_spares_the_backup_agent(shell: Shell) -> None:
+    beside = (SOURCE.parent / "backup" / "member" / "beside").read_text()
+    (drain,) = re.findall(r"^drain_for_backup\(\).*?^}", beside, re.MULTILINE | re.DOTALL)
+    fakes = "is_polled_for_writer() { :; }; another_member_serves() { :; }; all_notified() { :; }"
+    fakes += '; write_kill_login() { :; }; close_idle_sessions() { host_condition "$2" >&3; echo 0; }'
+    printed = shell.run(f"{drain}\n{fakes}; backup_dir=$run_dir; drain_for_backup 3>&1 >/dev/null")
+    assert printed == "(host LIKE '%:%') AND user <> 'galera_swarm_agent'"
 
 
 def test_a_leaving_load_balancer_has_only_its_own_sessions_closed(shell: Shell) -> None:
