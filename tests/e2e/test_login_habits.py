@@ -254,6 +254,7 @@ def test_down(site: Site) -> None:
 @pytest.mark.usefixtures("running_sandbox")
 def test_rotate_key(proxy: FakeProxy) -> None:
     """Only ordered servers have a key of the stack's. One server gets each shell in turn."""
+    bring_images()  # or `up` may restart the sandbox, which would give our proxy to every new server
     name = f"{NAME}-ordered"
     site = Site(Stack(name, ROOT / f"Pulumi.{name}.yaml", dev_config()), proxy)
     site.file.set("servers.hostnamePrefix", "habits")
