@@ -306,7 +306,7 @@ MODULES = (
     Module("galera_stack/spine", 9, 0, f"{_SWARM} components/galera/ providers/galera/ settings/", "spine"),
     Module(
         "galera_stack/takeover",
-        48,
+        56,
         4,
         f"__main__.py components/ providers/ {_AGENT} tests/e2e/releases.py",
         alone=True,
