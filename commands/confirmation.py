@@ -9,19 +9,16 @@ from argparse import Namespace
 from tools.errors import ToolError
 
 
-def would_ask(options: Namespace) -> bool:
-    """Return whether `confirm_outside_sandbox` asks."""
-    return not options.yes and sys.stdin is not None and sys.stdin.isatty() and not _in_sandbox(options)
+def needs_confirmation(options: Namespace) -> bool:
+    """Return whether `confirm_outside_sandbox` asks, or refuses for lack of a terminal."""
+    return not options.yes and not _in_sandbox(options)
 
 
 def confirm_outside_sandbox(options: Namespace, consequence: str) -> None:
-    """Ask for confirmation in a command that scripts run without `--yes`.
-
-    Raises ToolError unless the operator agrees.
-    """
-    if would_ask(options):
+    """Raise ToolError unless the operator agrees to `consequence`, or the stack is in the sandbox."""
+    if needs_confirmation(options):
         print(consequence, file=sys.stderr)
-        if not _typed(options.stack, "continue"):
+        if not agrees(options, options.stack, "continue"):
             message = "nothing was changed"
             raise ToolError(message)
 
@@ -33,7 +30,7 @@ def agrees(options: Namespace, name: str, action: str, *, destroys: bool = True)
     """
     if options.yes:
         return True
-    if not sys.stdin.isatty():
+    if sys.stdin is None or not sys.stdin.isatty():
         message = "there is no terminal to ask for confirmation; nothing was changed"
         raise ToolError(message, "add --yes, or YES=1 on make's command line")
     if not _typed(name, action):

@@ -7,13 +7,13 @@ from pathlib import Path
 from typing import NoReturn
 
 from commands.command import VERBOSE, YES, Command, option, stack_of, switch
-from commands.confirmation import agrees, confirm_outside_sandbox, would_ask
+from commands.confirmation import agrees, confirm_outside_sandbox, needs_confirmation
 
 
 def _up(options: Namespace) -> None:
     from operations.lifecycle.up import bring_up
 
-    confirm = partial(confirm_outside_sandbox, options) if would_ask(options) else None
+    confirm = partial(confirm_outside_sandbox, options) if needs_confirmation(options) else None
     bring_up(options.stack, verbose=options.verbose, confirm=confirm)
 
 
@@ -25,7 +25,7 @@ def _review(options: Namespace) -> None:
     from operations.deploy.engine_run import EngineStack
     from operations.lifecycle.up import review, show_repairs
 
-    if would_ask(options) and (stack := EngineStack.open(options.stack)).exists():
+    if needs_confirmation(options) and (stack := EngineStack.open(options.stack)).exists():
         show_repairs(stack)
         review(stack, partial(confirm_outside_sandbox, options))
 
@@ -113,8 +113,9 @@ COMMANDS = (
         summary="Create or update the stack, and wait until every member is Synced",
         details="Installs what is missing first. An interrupted run continues where it stopped.\n"
         "It makes the repairs that `preview` lists, and exits with 5 if a fault remains.\n"
-        "On a terminal, outside the sandbox, it previews first, and asks for the stack's name before it\n"
-        "cancels or cleans up a server, or deletes a database, a user or Consul's data.",
+        "Outside the sandbox it previews first, and asks for the stack's name before it cancels or\n"
+        "cleans up a server, or deletes a database, a user or Consul's data. Without a terminal, such a run\n"
+        "needs --yes.",
         options=(YES, VERBOSE),
         in_project=False,
         run=_up,
@@ -138,8 +139,9 @@ COMMANDS = (
     Command(
         name="down",
         summary="Destroy the stack: cancel ordered servers with their data, clean up existing ones",
-        details="Outside the sandbox it asks for the stack's name when run on a terminal. First it names\n"
-        "the swarm services that the stack did not deploy, and refuses while they use the stack's network.",
+        details="Outside the sandbox it asks for the stack's name; without a terminal it needs --yes.\n"
+        "First it names the swarm services that the stack did not deploy, and refuses while they use the\n"
+        "stack's network.",
         options=(
             YES,
             switch("--force", "abandon a sandbox stack that cannot be destroyed gracefully", "FORCE"),

@@ -51,7 +51,7 @@ COMMANDS = (
     Command(
         name="etcd-restore",
         summary="Replace all etcd data with a snapshot; later writes are lost",
-        details="etcd is down meanwhile. On a terminal, outside the sandbox, it asks for the stack's name.",
+        details="etcd is down meanwhile. Outside the sandbox it asks for the stack's name, or needs --yes.",
         options=(_FILE, YES),
         run=_restore,
     ),

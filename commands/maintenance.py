@@ -5,7 +5,7 @@ from dataclasses import replace
 from functools import partial
 
 from commands.command import YES, Command, option, stack_of, switch
-from commands.confirmation import agrees, confirm_outside_sandbox, would_ask
+from commands.confirmation import agrees, confirm_outside_sandbox, needs_confirmation
 from tools.errors import ToolError
 
 
@@ -73,7 +73,8 @@ def _rejoin(options: Namespace) -> None:
         message = "nothing was changed"
         raise ToolError(message)
     rejoin.reset()
-    bring_up(options.stack, confirm=partial(confirm_outside_sandbox, options) if would_ask(options) else None)
+    confirm = partial(confirm_outside_sandbox, options) if needs_confirmation(options) else None
+    bring_up(options.stack, confirm=confirm)
 
 
 COMMANDS = (

@@ -67,8 +67,8 @@ reads. A command that changes anything also refuses these, before it starts:
 ## Confirmation
 
 On a terminal, a command that destroys data outside the sandbox asks for the stack's name (`restore`: the
-cluster's). `--yes` skips the question. Without a terminal, `up`, the rotations, `down` and `etcd-restore` go
-ahead; all other commands that ask need `--yes`.
+cluster's). `--yes` skips the question. Without a terminal, a command that would ask changes nothing and
+exits with 1, unless it has `--yes`. `up` and the rotations ask only if their preview shows a loss.
 
 ## Make targets
 

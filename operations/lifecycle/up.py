@@ -63,8 +63,7 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
             stack.ensure()
             stack.take_back()
             plan = show_repairs(stack)
-            if confirm:
-                review(stack, confirm)
+            is_reviewed = _review_before_repairs(stack, plan, confirm) if confirm else True
             print_message(f"Deploying stack {name}")
 
             def begin() -> None:
@@ -74,6 +73,8 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
 
             _repair(stack, plan, begin, verbose=verbose)
             try:
+                if confirm and not is_reviewed:
+                    review(stack, confirm)
                 changes = stack.change("up", verbose=verbose, events=RunEvents(on_change=begin))
             except ToolError:
                 for repair in (repair for repair in plan.repairs if not repair.refresh and not repair.user):
@@ -167,8 +168,26 @@ def _remaining_faults(stack: EngineStack, plan: Plan) -> list[str]:
 
 def review(stack: EngineStack, confirm: Confirm) -> None:
     """Preview the next `up`, and call `confirm` if it would destroy a server, data or an account."""
-    if stack.resources() and (lost := losses(stack.plan())):
-        confirm("\n  ".join([f"This run destroys parts of stack {stack.name}:", *lost]))
+    if lost := _losses(stack):
+        confirm(lost)
+
+
+def _review_before_repairs(stack: EngineStack, plan: Plan, confirm: Confirm) -> bool:
+    """Like `review`, but return False if the preview fails and a repair may remove the reason."""
+    try:
+        lost = _losses(stack)
+    except ToolError:
+        if not plan.repairs:
+            raise
+        return False
+    if lost:
+        confirm(lost)
+    return True
+
+
+def _losses(stack: EngineStack) -> str:
+    lost = losses(stack.plan()) if stack.resources() else []
+    return "\n  ".join([f"This run destroys parts of stack {stack.name}:", *lost]) if lost else ""
 
 
 def preview(name: str, *, raw: bool) -> None:

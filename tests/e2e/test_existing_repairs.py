@@ -79,7 +79,7 @@ def test_the_first_server_is_removed_while_a_client_writes_to_it(site: Site) -> 
     (members, password), running = site.members(), site.containers(*MACHINES[1:])
     site.configure(*MACHINES[1:])
     with Ledger(members, password) as ledger:
-        assert "3 of 3 members Synced" in site.run(UP)
+        assert "3 of 3 members Synced" in site.run(f"{UP} --yes")
         before = len(ledger.acknowledged)
         await_condition("further writes", lambda: len(ledger.acknowledged) > before, 120)
     assert [ledger.lost_on(member) for member in members[1:]] == [set()] * 3
@@ -126,7 +126,8 @@ def test_the_stack_is_rebuilt_around_the_survivor_and_shuts_out_a_lost_server(si
     (uninstall,) = printed("runbooks/servers.md", "A lost server comes back")
     site.configure(*MACHINES[1:], db_2="db-1", db_4="spare")
     site.on("db-1", "rm -rf /var/lib/docker/volumes/galera-data")
-    assert "3 of 3 members Synced" in site.run(printed("runbooks/servers.md", "Most servers are lost")[-1])
+    rebuild = printed("runbooks/servers.md", "Most servers are lost")[-1]
+    assert "3 of 3 members Synced" in site.run(rebuild.replace(UP, f"{UP} --yes"))
     site.start("db-2")
     site.run("galera-swarm sql -e 'INSERT INTO demo.kept VALUES (3)'")
     site.assert_members(2, 3, 4, rows=[1, 2, 3])
@@ -143,5 +144,5 @@ def test_the_stack_is_rebuilt_around_the_survivor_and_shuts_out_a_lost_server(si
 def test_a_dead_server_is_removed_from_the_middle(site: Site) -> None:
     kill_servers(site.container("db-3"))
     site.configure("db-2", "db-4", db_2="db-1", db_4="spare")
-    assert "2 of 2 members Synced" in site.run(UP)
+    assert "2 of 2 members Synced" in site.run(f"{UP} --yes")
     site.assert_members(2, 4, rows=[1, 2, 3])

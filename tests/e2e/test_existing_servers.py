@@ -239,7 +239,7 @@ def test_a_reinstalled_server_is_refused_until_its_key_is_accepted_and_then_join
     ).strip()
     assert f"hostKey: {key}" in site.run("doctor", status=2)
     site.configure(*site.entries.values())
-    assert "3 of 3 members Synced" in site.run("up")
+    assert "3 of 3 members Synced" in site.run("up", "--yes")
     assert site.run("sql", "--member=galera-2", "-e", "SELECT id FROM demo.kept").split()[-1] == "7"
 
 
@@ -251,18 +251,20 @@ def test_a_server_is_added_removed_and_replaced_but_never_two_at_once(site: Site
     site.configure(first, second, third, spare | {"name": "db-4"})
     assert "4 of 4 members Synced" in site.run("up")
     site.configure(first, second, third)
-    assert "3 of 3 members Synced" in site.run("up")
+    assert "add --yes" in site.run("up", status=1)
+    assert "3 of 3 members Synced" in site.run("up", "--yes")
     assert site.on("spare", OWNERS_VIEW) == site.before["spare"]
 
     running = [site.on(name, "docker ps -q") for name in SHAPES]
     site.configure(first, spare | {"name": "db-2"})
-    assert "replacing db-2 and removing db-3 would take 2 of 3 Galera members" in site.run("up", status=1)
+    refusal = site.run("up", "--yes", status=1)
+    assert "replacing db-2 and removing db-3 would take 2 of 3 Galera members" in refusal
     assert [site.on(name, "docker ps -q") for name in SHAPES] == running
     assert site.on("spare", OWNERS_VIEW) == site.before["spare"]
 
     site.run("sql", "-e", "CREATE TABLE demo.later (id INT PRIMARY KEY) SELECT 9 AS id")
     site.configure(first, spare | {"name": "db-2"}, third)
-    assert "3 of 3 members Synced" in site.run("up")
+    assert "3 of 3 members Synced" in site.run("up", "--yes")
     assert site.run("sql", "--member=galera-2", "-e", "SELECT id FROM demo.later").split()[-1] == "9"
     assert site.on("db-2", OWNERS_VIEW) == site.before["db-2"]
 

@@ -114,7 +114,7 @@ def test_up_and_a_migration(site: Site, receivers: FakeReceivers) -> None:
         site.run("cutover", "--yes")
         assert source.sql("SELECT @@read_only") in ([(1,)], [("ON",)])
     assert site.shell('tools/run pulumi config rm --path database.replicateFrom -s "$STACK"').returncode == 0
-    site.run("up")
+    site.run("up", "--yes")
     assert site.run("sql", "-Ne", ROWS) == "7,8\n"
     site.run("backup")
 

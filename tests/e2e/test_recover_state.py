@@ -75,7 +75,7 @@ def test_a_stack_of_0_3_0_forgets_the_personal_key_and_gets_its_copy(tmp_path: P
         old.up()
         old.program = ROOT
         assert secret in old.run("export", "--show-secrets").stdout
-        assert "the state is copied to db-1" in galera_swarm("up")
+        assert "the state is copied to db-1" in galera_swarm("up", "--yes")
         assert secret not in old.run("export", "--show-secrets").stdout
         old.run("rm", "--yes", "--force", "--preserve-config")
         galera_swarm("recover-state", "--yes")

@@ -2,13 +2,16 @@
 
 import io
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from commands.main import main
 from operations.deploy.changes import losses
-from tests.unit.operations.deploy.fake_stack import playing
+from operations.repair.plan import Plan, Repair
+from tests.unit.operations.deploy.fake_stack import FakeStack, playing
 from tests.unit.operations.deploy.plan_steps import DYNAMIC, GUEST, SERVICE, guest, step
+from tools.errors import ToolError
 
 DATABASE, EXISTING = f"{DYNAMIC}galera:Database", f"{DYNAMIC}existing:ExistingServer"
 SHOP = {"database": "shop", "allow_drop": True}
@@ -52,10 +55,14 @@ def test_what_counts_as_destroyed(change: dict[str, Any], listed: str | None) ->
         (FakeTerminal(""), [], {"number": 0}, False, True),
         (FakeTerminal(""), [], {"local": True}, False, True),
         (FakeTerminal(""), ["--yes"], {}, False, True),
-        (io.StringIO(""), [], {}, False, True),
+        (io.StringIO("prod\n"), [], {}, True, False),
+        (None, [], {}, True, False),
+        (io.StringIO(""), [], {"steps": []}, True, True),
+        (io.StringIO(""), [], {"local": True}, False, True),
+        (io.StringIO(""), ["--yes"], {}, False, True),
     ],
 )
-def test_only_a_person_outside_the_sandbox_is_asked(
+def test_a_loss_outside_the_sandbox_needs_confirmation(
     monkeypatch, tmp_path, capsys, stdin, words, facts, previews, deploys
 ):
     monkeypatch.setattr("sys.stdin", stdin)
@@ -64,3 +71,30 @@ def test_only_a_person_outside_the_sandbox_is_asked(
         assert main(["up", "--stack", "prod", *words]) == (0 if deploys else 1)
     assert ("plan" in log, "up" in log) == (previews, deploys)
     assert ("server db-3 is cancelled" in capsys.readouterr().err) == (previews and bool(facts["steps"]))
+
+
+@pytest.mark.parametrize(("steps", "deploys"), [([], True), ([CANCELLING], False)])
+def test_a_preview_that_needs_a_repair_is_repeated_after_it(monkeypatch, tmp_path, steps, deploys):
+    repair = Mock(return_value=[])
+
+    def plan(_stack: FakeStack) -> dict[str, Any]:
+        if not repair.called:
+            message = "Docker does not answer"
+            raise ToolError(message)
+        return {"steps": steps}
+
+    monkeypatch.setattr("sys.stdin", io.StringIO(""))
+    monkeypatch.setattr(FakeStack, "plan", plan)
+    plans = [Plan([Repair(fault="Docker is stopped", action="it starts", carry_out=repair)])]
+    with playing(monkeypatch, tmp_path, local=False, plans=plans) as log:
+        assert main(["up", "--stack", "prod"]) == (0 if deploys else 1)
+    assert ("up" in log) == deploys
+
+
+@pytest.mark.parametrize("command", ["rotate-key", "rotate-authority"])
+def test_a_rotation_without_a_terminal_deploys_no_loss(monkeypatch, tmp_path, capsys, command):
+    monkeypatch.setattr("sys.stdin", io.StringIO(""))
+    with playing(monkeypatch, tmp_path, local=False, steps=[CANCELLING]) as log:
+        assert main([command, "--stack", "prod"]) == 1
+    assert "up" not in log
+    assert "add --yes" in capsys.readouterr().err

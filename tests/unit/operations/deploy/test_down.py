@@ -47,7 +47,7 @@ def test_the_password_of_backups_that_stay_is_not_silently_lost(
 def test_a_real_cloud_needs_no_sandbox(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     with playing(monkeypatch, tmp_path, local=False) as log:
         main(["up", "--stack", "prod"])
-        main(["down", "--stack", "prod"])
+        main(["down", "--stack", "prod", "--yes"])
     assert not any(entry.startswith(("sandbox", "stack rm")) for entry in log)
     assert [entry for entry in log if entry in {"refresh", "destroy"}] == ["refresh", "destroy"]
 
@@ -204,7 +204,7 @@ def test_the_account_is_asked_for_servers_that_the_state_does_not_know(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, failing: str | None, status: int, number: int
 ) -> None:
     with playing(monkeypatch, tmp_path, local=False, failing=failing, number=number) as log:
-        assert main(["down", "--stack", "prod"]) == status
+        assert main(["down", "--stack", "prod", "--yes"]) == status
     destroyed = ["refresh", "destroy"] if number else []
     assert log == ["recover", *destroyed, "look for leftovers"]
 
@@ -217,7 +217,9 @@ def test_the_account_is_asked_for_servers_that_the_state_does_not_know(
         (False, "", [], False),
         (False, "", ["--yes"], True),
         (False, "", ["YES=0"], False),
-        (False, None, [], True),
+        (False, None, [], False),
+        (False, None, ["--yes"], True),
+        (True, None, [], True),
         (True, "", [], True),
     ],
 )

@@ -36,7 +36,7 @@ def test_existing_servers_keep_the_data_by_default_and_no_cloud_is_queried(
 ) -> None:
     monkeypatch.setenv("GALERA_SWARM_DELETE_VOLUMES", "inherited")
     with playing(monkeypatch, tmp_path, local=False, existing=True, further=[SERVER, SERVICE]) as log:
-        assert main(["down", "--stack", "prod", *words]) == 0
+        assert main(["down", "--stack", "prod", "--yes", *words]) == 0
     assert log == ["recover", "refresh", "destroy", *deleted]
     assert ("stays on the servers, in the Docker volumes galera-data" in capsys.readouterr().out) != bool(
         words
@@ -62,7 +62,7 @@ def test_down_warns_when_the_next_up_may_not_start_from_the_kept_data(
         bootstrap,
     ]
     with playing(monkeypatch, tmp_path, local=False, existing=True, further=further):
-        assert main(["down", "--stack", "prod"]) == 0
+        assert main(["down", "--stack", "prod", "--yes"]) == 0
     assert ("unable to start from the kept data" in capsys.readouterr().out) is warns
 
 
@@ -96,7 +96,7 @@ def test_generated_passwords_outlive_the_stack_where_its_data_does(
     members = [generated("Cluster", f"galera-{role}", role[0]) for role in ("root", "monitor", "exchange")]
     further = [SERVER, SERVICE, *members, generated("SqlObjects", "sql-monitor", "a user's")]
     with playing(monkeypatch, tmp_path, local=False, existing=True, further=further, outputs=outputs):
-        assert main(["down", "--stack", "prod", *words]) == 0
+        assert main(["down", "--stack", "prod", "--yes", *words]) == 0
     assert found == stored
 
 
@@ -166,5 +166,5 @@ def test_down_names_what_it_has_left_on_the_servers(monkeypatch, tmp_path, capsy
     monkeypatch.setattr(server_provider, "connect", Mock(side_effect=UnreachableError("no route")))
     monkeypatch.setattr(FakeStack, "change", fake_pulumi)
     with playing(monkeypatch, tmp_path, local=False, existing=True, further=further):
-        assert main(["down", "--stack", "prod", *words]) == 5
+        assert main(["down", "--stack", "prod", "--yes", *words]) == 5
     assert missing in capsys.readouterr().err.partition("only partly done")[2]
