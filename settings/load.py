@@ -70,6 +70,7 @@ def load(
         privileges=site_privileges.deployed(deployed),  # those of WordPress's database account
         fixed=sizing.runs_fixed(deployed),  # whether `database.autoSize` is off
         fast=failure_detection.runs_fast(deployed),  # whether `database.failureDetection` is `fast`
+        bootstrapped=running.is_bootstrapped(deployed),
     )
     if isinstance(parsed, list):  # the problems, instead of `Settings`
         raise pulumi.RunError(report(stack, [problem for problem in parsed if problem.severity == "error"]))

@@ -43,6 +43,7 @@ def parse(
     unaware: bool = False,
     fixed: bool = False,
     fast: bool = False,
+    bootstrapped: bool = False,
     privileges: Sequence[str] = (),
     today: date | None = None,
 ) -> Settings | list[Problem]:
@@ -55,7 +56,7 @@ def parse(
     The rest describes the deployed stack, whose values apply where the configuration sets none: its `images`
     (`running.py`), its members' `tls` (`default_tls.py`), the server of `prometheus`, the `records` of
     existing servers, WordPress's `privileges`, and whether members run without segments (`unaware`) or
-    derived sizes (`fixed`), or with `fast` failure detection.
+    derived sizes (`fixed`), or with `fast` failure detection, and whether the cluster is `bootstrapped`.
     """
     given, encrypted = _plain_values(raw)
     from_environment = _take_credentials(given, environ or {}, encrypted)
@@ -73,6 +74,7 @@ def parse(
         running=images,
         running_tls=tls,
         kept_unaware=unaware and shape.config.database.datacenter_aware is None,
+        is_bootstrapped=bootstrapped,
         listed=shape.config.servers.existing or (),
         given_server_keys=frozenset(shape.config.servers.model_fields_set),
         records=records or {},

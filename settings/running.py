@@ -16,6 +16,7 @@ from settings.model import StackConfig
 
 _PINNED = "pulumi-python:dynamic/swarm:PinnedImage"
 _SERVICE = "docker:index/service:Service"
+_BOOTSTRAP = "pulumi-python:dynamic/galera:ClusterBirth"
 #: No service runs these images: programs are copied out of them.
 _COPIED_FROM = ("backup.image", "backup.agentImage")
 #: The resource types that show which images run.
@@ -53,6 +54,11 @@ def images(resources: Sequence[Mapping[str, Any]]) -> dict[str, str]:
         if resource["type"] == _PINNED and key and isinstance(asked, str):
             found[key] = asked if asked in used or key in _COPIED_FROM else former.get(_name(asked), asked)
     return found
+
+
+def is_bootstrapped(resources: Sequence[Mapping[str, Any]]) -> bool:
+    """Return whether a state's resources show that the cluster's initial bootstrap has succeeded."""
+    return any(resource["type"] == _BOOTSTRAP for resource in resources)
 
 
 def prometheus_server(resources: Sequence[Mapping[str, Any]]) -> str | None:

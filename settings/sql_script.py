@@ -6,12 +6,13 @@ import re
 from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import dataclass
+from io import BufferedReader
 from pathlib import Path
 from typing import IO, Final, cast
 
 #: Bytes to search for CREATE DATABASE. Limited, because every `up` repeats the search.
 MOST_READ: Final = 32 * 1024 * 1024
-#: Bytes to read for the first statements.
+#: Bytes to read for the first statements, or the last.
 HEAD: Final = 256 * 1024
 #: The magic number of zstd, which the members' image can decompress but Python cannot.
 ZSTANDARD: Final = b"\x28\xb5\x2f\xfd"
@@ -64,6 +65,17 @@ def head(path: Path) -> bytes:
     """
     with closing(_opened(path)) as text:
         return text.read(HEAD)
+
+
+def tail(path: Path) -> bytes:
+    """Return the end of the script. A compressed one is read entirely. Raises like `head`."""
+    with closing(_opened(path)) as text:
+        if isinstance(text, BufferedReader):
+            text.seek(max(0, path.stat().st_size - HEAD))
+        ending = b""
+        while chunk := text.read(_CHUNK):
+            ending = (ending + chunk)[-HEAD:]
+        return ending
 
 
 def names_no_database(text: str) -> bool:

@@ -79,6 +79,7 @@ def checked(
         privileges=site_privileges.deployed(deployed or ()),
         fixed=sizing.runs_fixed(deployed or ()),
         fast=failure_detection.runs_fast(deployed or ()),
+        bootstrapped=running.is_bootstrapped(deployed or ()),
     )
     problems = outcome if isinstance(outcome, list) else list(outcome.warnings)
     for problem in problems:

@@ -30,6 +30,8 @@ class Context:
     running_tls: MemberTls | None = None
     #: Whether `database.datacenterAware` is off only because the database was deployed without it.
     kept_unaware: bool = False
+    #: Whether the cluster's initial bootstrap has succeeded.
+    is_bootstrapped: bool = False
     #: `servers.existing` in the order of the file, which the keys of problems refer to.
     listed: Sequence[ExistingServer] = ()
     #: The fields of `servers` that the user has set.

@@ -1,8 +1,13 @@
-"""Checks of the init scripts: whether the members can run them, and which databases they are for."""
+"""Checks of the init scripts: whether the members can run them, and which databases they are for.
+
+The scripts run only at the initial bootstrap, so their content is no longer checked after it.
+"""
 
 import re
 import zlib
+from codecs import BOM_UTF8
 from collections.abc import Iterator
+from contextlib import suppress
 from lzma import LZMAError
 from pathlib import Path
 
@@ -11,7 +16,7 @@ from settings.checks import images
 from settings.checks.check import Check, Context
 from settings.model.database import Database
 from settings.problems import Problem, show
-from settings.sql_script import ZSTANDARD, CreatedDatabase, created_databases, head, names_no_database
+from settings.sql_script import ZSTANDARD, CreatedDatabase, created_databases, head, names_no_database, tail
 
 #: The file types that the official image runs; matched case-insensitively here.
 SUFFIXES = (".sql", ".sql.gz", ".sql.xz", ".sql.zst", ".sh")
@@ -26,10 +31,11 @@ _DUMP_WARNING = re.compile(rb"(?:mysqldump|mariadb-dump): ")
 _HEADER = re.compile(r"-- (?P<kind>MySQL|MariaDB) dump ")
 _OF_ALL = re.compile(r"^-- Host: .*\bDatabase:\s*(?:\(all\))?\s*$", re.MULTILINE)
 _LAST_LINE = b"-- Dump completed"
+_UNREADABLE = (OSError, EOFError, LZMAError, zlib.error)
 
 
 def scripts(context: Context) -> Iterator[Problem]:
-    """Require a directory that holds only runnable scripts."""
+    """Require a directory that holds only runnable, complete scripts."""
     given = context.config.database.init_scripts
     if given is None:
         return
@@ -42,6 +48,8 @@ def scripts(context: Context) -> Iterator[Problem]:
     except OSError as error:
         yield Problem(key=_KEY, value=value, text=f"cannot be read: {error.strerror}")
         return
+    if context.is_bootstrapped:
+        return
     size = sum(path.stat().st_size for path in files if path.is_file())
     if size > MOST_BYTES:
         text = (
@@ -51,18 +59,16 @@ def scripts(context: Context) -> Iterator[Problem]:
         yield Problem(key=_KEY, value=value, text=text)
         return
     for path in files:
-        fault = _fault(path)
-        if fault is not None:
+        if fault := _fault(path) or _fault_of_ending(path):
             yield Problem(key=_KEY, value=show(path.name), text=fault)
-        elif not head(path).strip():
-            text = "is empty, which usually means that the dump failed"
-            yield Problem(key=_KEY, value=show(path.name), text=text, severity="warning")
 
 
 def dumps(context: Context) -> Iterator[Problem]:
-    """Check that each SQL script has a target database, is complete, and fits the declared databases."""
+    """Check that each SQL script has a target database, and fits the declared databases."""
     database = context.config.database
-    if database.init_scripts is None or not (context.root / database.init_scripts).is_dir():
+    if database.init_scripts is None or context.is_bootstrapped:
+        return
+    if not (context.root / database.init_scripts).is_dir():
         return
     for path in _files(context.root / database.init_scripts):
         if path.name.lower().endswith(".sh") or _fault(path) is not None:
@@ -82,8 +88,31 @@ def _fault(path: Path) -> str | None:
         return fault
     try:
         return _fault_of_text(head(path))
-    except (OSError, EOFError, LZMAError, zlib.error) as error:
-        return f"cannot be read: {getattr(error, 'strerror', None) or error}"
+    except _UNREADABLE as error:
+        return _unreadable(error)
+
+
+def _fault_of_ending(path: Path) -> str | None:
+    """Find an SQL script that is empty or truncated. A dump without comments lacks the header too."""
+    beginning = head(path)
+    if path.name.lower().endswith(".sh") or beginning.startswith(ZSTANDARD):
+        return None
+    if not beginning.removeprefix(BOM_UTF8).strip():
+        return "is empty, which usually means that the dump failed: repeat the dump, or remove the file"
+    try:
+        ending = tail(path)
+    except _UNREADABLE as error:
+        return _unreadable(error)
+    if _HEADER.search(beginning[:1000].decode(errors="replace")) and _LAST_LINE not in ending:
+        return (
+            'is a truncated dump, without the last line "-- Dump completed": repeat the dump; if you have'
+            " edited it and it is complete, end it with that line"
+        )
+    return None
+
+
+def _unreadable(error: Exception) -> str:
+    return f"cannot be read: {getattr(error, 'strerror', None) or error}"
 
 
 def _fault_of_file(path: Path) -> str | None:
@@ -124,26 +153,12 @@ def _dump(path: Path, text: str, database: Database) -> Iterator[Problem]:
             f" fit a {database.of_flavor.title} cluster: dump your databases by name, with --databases"
         )
         yield Problem(key=_KEY, value=value, text=fault)
-    if dump is not None and _is_cut_off(path):
-        fault = 'looks like a dump but lacks the last line "-- Dump completed": it may be truncated'
-        yield Problem(key=_KEY, value=value, text=fault, severity="warning")
     if names_no_database(text) and not _client_chooses(database.my_cnf):
         yield from _without_database(value, [entry.name for entry in database.databases])
     if database.databases:
-        for created in created_databases(path):
-            yield from _charset_mismatch(value, created, database)
-
-
-def _is_cut_off(path: Path) -> bool:
-    """Return whether an uncompressed dump lacks its last line.
-
-    A dump without comments lacks the header too.
-    """
-    with path.open("rb") as file:
-        if file.read(2) == b"\x1f\x8b" or path.name.lower().endswith((".gz", ".xz")):
-            return False
-        file.seek(max(0, path.stat().st_size - 1000))
-        return _LAST_LINE not in file.read()
+        with suppress(*_UNREADABLE):  # `scripts` reports that
+            for created in created_databases(path):
+                yield from _charset_mismatch(value, created, database)
 
 
 def _without_database(value: str, declared: list[str]) -> Iterator[Problem]:

@@ -1,13 +1,17 @@
 """Init scripts as people save them: what is taken, and what is refused before a server is ordered."""
 
 import gzip
+import io
+import json
 import lzma
 import time
+from functools import partial
 from pathlib import Path
 
 import pytest
 
 from settings.checks import init_scripts
+from settings.validation import validate
 from tests.unit.settings.config import MISSING, problems_of, spoil
 
 TABLE = b"CREATE TABLE shop.t (a INT);\n"
@@ -91,19 +95,51 @@ def test_a_directory_among_them_is_refused(tmp_path: Path) -> None:
     assert "is not a file" in problem
 
 
-@pytest.mark.parametrize("text", [b"", b"\n", gzip.compress(b"", mtime=0)])
-def test_an_empty_dump_gets_a_warning(tmp_path: Path, text: bytes) -> None:
-    (problem,) = reported(tmp_path, "10.sql", text)
-    assert problem.startswith("warning: ")
-    assert "is empty" in problem
+WHOLE = DUMP.format(use="USE `shop`;\n" + "".join(f"DO {row};\n" for row in range(200_000))).encode()
+PACKERS = [bytes, gzip.compress, partial(lzma.compress, preset=0)]
 
 
-def test_a_dump_without_its_end_gets_a_warning(tmp_path: Path) -> None:
-    whole = DUMP.format(use="USE `shop`;").encode()
-    assert reported(tmp_path, "10.sql", whole) == []
-    (problem,) = reported(tmp_path, "10.sql", whole[:-70])
-    assert problem.startswith("warning: ")
-    assert "truncated" in problem
+@pytest.mark.parametrize("pack", PACKERS)
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        (b"", "is empty"),
+        (b"\xef\xbb\xbf\n", "is empty"),
+        (WHOLE[:-70], "truncated"),
+        (WHOLE[:150], "truncated"),
+    ],
+    ids=["empty", "blank", "without its end", "only the header"],
+)
+def test_an_incomplete_dump_is_refused(tmp_path, pack, text, words) -> None:
+    (problem,) = reported(tmp_path, "10.sql", pack(text))
+    assert problem.startswith("error: ")
+    assert words in problem
+
+
+@pytest.mark.parametrize("pack", PACKERS)
+def test_a_complete_dump_may_have_further_statements(tmp_path, pack) -> None:
+    assert reported(tmp_path, "10.sql", pack(WHOLE + TABLE * 100)) == []
+
+
+@pytest.mark.parametrize("pack", PACKERS[1:])
+def test_an_interrupted_copy_of_a_long_compressed_script_is_refused(tmp_path, pack) -> None:
+    (problem,) = reported(tmp_path, "10.sql.gz", pack(WHOLE.partition(b"\n")[2])[:-100])
+    assert problem.startswith("error: ")
+    assert "cannot be read" in problem
+
+
+@pytest.mark.parametrize(
+    "text", [b"", WHOLE[:-70], b"CREATE TABLE t (a INT);"], ids=["empty", "cut", "no USE"]
+)
+@pytest.mark.parametrize(("kind", "status"), [("galera:ClusterBirth", 0), ("swarm:PinnedImage", 1)])
+def test_scripts_that_no_longer_run_block_nothing(tmp_path, text, kind, status) -> None:
+    (tmp_path / "init").mkdir()
+    (tmp_path / "init" / "10.sql").write_bytes(text)
+    config = spoil({"database.initScripts": "init", "database.databases": [{"name": "a"}, {"name": "b"}]})
+    config["cloud"]["apiKey"] = {"secure": "v1:a:b"}
+    (tmp_path / "Pulumi.dev.yaml").write_text(json.dumps({"config": config}))
+    state = {"deployment": {"resources": [{"urn": "urn::a", "type": f"pulumi-python:dynamic/{kind}"}]}}
+    assert validate("dev", tmp_path, io.StringIO(json.dumps(state))) == status
 
 
 def test_too_much_is_refused_at_once(tmp_path: Path) -> None:
