@@ -84,7 +84,8 @@ def _enter(command: Command, stack: str) -> None:
 
 
 def _lock(command: Command, options: Namespace) -> AbstractContextManager[object]:
-    if command.name not in LOCKING:
+    overwrites_nothing = command.name == "restore" and options.into is not None
+    if command.name not in LOCKING or overwrites_nothing:
         return nullcontext()
     from operations.deploy.engine_run import EngineStack
     from operations.lifecycle.exclusive import locked

@@ -6,6 +6,7 @@ import sys
 from argparse import Namespace
 from contextlib import nullcontext
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -79,6 +80,18 @@ def test_consent_is_force_bootstrap_and_takes_the_lock():
     command, options = parse(["--stack", "prod", "consent", "--member", "galera-2"])
     assert (command.name, options.stack, options.member) == ("force-bootstrap", "prod", "galera-2")
     assert command.name in LOCKING
+
+
+@pytest.mark.parametrize(
+    ("words", "status"), [("--table shop.t --into copy", 0), ("--database shop --into copy", 0), ("--yes", 1)]
+)
+def test_only_a_restore_that_overwrites_is_refused_by_the_lock(monkeypatch, capsys, words, status):
+    monkeypatch.setattr("operations.deploy.engine_run.EngineStack.open", Mock())
+    monkeypatch.setattr("operations.lifecycle.exclusive.locked", Mock(side_effect=ToolError("is locked by")))
+    monkeypatch.setattr("commands.backups._readers", lambda _options: nullcontext(({}, [])))
+    monkeypatch.setattr("operations.backup.extract.extract", extract := Mock(return_value=[]))
+    assert main(["restore", "--stack", "prod", *words.split()], enter=False) == status
+    assert (extract.called, "is locked by" in capsys.readouterr().err) == (not status, bool(status))
 
 
 def test_every_command_that_says_so_has_a_make_target_that_is_a_shim():
