@@ -189,11 +189,11 @@ class LocalState:
             unfinished.replace(self._history)
 
     def _has_had(self, fingerprint: str) -> bool:
-        """Return whether any stack's history has the fingerprint, since the stack may have been renamed.
+        """Return whether any stack's history has the fingerprint, since no two stacks share one.
 
-        No two stacks share a fingerprint.
+        A rename of the stack or of its project leaves the history under the former name.
         """
-        files = self._history.parent.glob("*") if self._history else ()
+        files = self._history.parents[1].glob("*/*") if self._history else ()
         return any(fingerprint in file.read_text().split() for file in files if file.suffix != ".new")
 
     def _remembered(self) -> list[str]:

@@ -112,7 +112,8 @@ def _ours(bundle: Bundle, name: str) -> Bundle:
     if (bundle.project, bundle.stack) != (PROJECT, name.rpartition("/")[2]):
         message = (
             f"its copy is of stack {bundle.stack} in project {bundle.project} (`name` in Pulumi.yaml),"
-            f" not of stack {name} in {PROJECT}"
+            f" not of stack {name} in {PROJECT}; after a rename, `galera-swarm up` with the renamed state"
+            " renews the copy"
         )
         raise OperationError(message)
     return bundle

@@ -111,6 +111,13 @@ def test_a_renamed_state_is_not_outdated(alice: str) -> None:
     assert not replace(state(alice, 2), stack="live").is_outdated_by(stored(state(alice, 1)))
 
 
+def test_the_state_of_a_renamed_project_is_outdated_only_by_a_colleague(monkeypatch, alice, bob) -> None:
+    ours = stored(state(alice, 1))
+    theirs = stored(state(bob, 3), ours)
+    monkeypatch.setattr("operations.deploy.lineage.PROJECT", "renamed")
+    assert [state(alice, 2).is_outdated_by(version) for version in (ours, theirs)] == [False, True]
+
+
 @pytest.mark.parametrize(
     ("place", "comment", "is_personal"),
     [
