@@ -10,6 +10,8 @@ from typing import Any, Final
 
 import yaml  # type: ignore[import-untyped]
 
+from services.yaml_limits import LimitedLoader
+
 _TAG: Final = "tag:yaml.org,2002:"
 _WORDS: Final[dict[str, str]] = {
     **dict.fromkeys(("true", "True", "TRUE", "false", "False", "FALSE"), "bool"),
@@ -63,7 +65,7 @@ def _whole(plain: str) -> int | None:
     return -value if match["sign"] == "-" else value
 
 
-class Loader(yaml.SafeLoader):  # type: ignore[misc]
+class Loader(LimitedLoader):
     """PyYAML's safe loader with the engine's rules for plain scalars."""
 
     def scan_to_next_token(self) -> None:
@@ -115,5 +117,5 @@ Loader.add_constructor(f"{_TAG}float", Loader._construct_number)
 
 
 def load(text: str | bytes) -> Any:
-    """Parse a YAML document. Raises `yaml.YAMLError` or `UnicodeDecodeError`."""
+    """Parse a YAML document. Raises `yaml.YAMLError`, also past a limit, or `UnicodeDecodeError`."""
     return yaml.load(text, Loader=Loader)  # noqa: S506 -- it is a SafeLoader

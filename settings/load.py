@@ -14,6 +14,7 @@ from typing import Any
 import pulumi
 from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
+from services.yaml_limits import LimitError
 from settings import binary_log, datacenters, default_tls, failure_detection, running, site_privileges, sizing
 from settings.checks import Check
 from settings.checks.backup import UNSEEN_PASSWORD
@@ -125,7 +126,11 @@ def _read_all() -> dict[str, Any]:
         namespace, _, name = full_key.partition(":")
         if namespace != NAMESPACE:
             continue
-        raw[name] = section(config.get(name) or "")
+        try:
+            raw[name] = section(config.get(name) or "")
+        except LimitError as error:
+            message = f"{full_key} {error}"
+            raise pulumi.RunError(message) from error
     return raw
 
 

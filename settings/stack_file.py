@@ -9,6 +9,7 @@ from typing import Any
 
 import yaml  # type: ignore[import-untyped]
 
+from services.yaml_limits import LimitError, load_json, read_limited
 from settings import engine_yaml
 from settings.problems import NAMESPACE, join
 
@@ -37,7 +38,10 @@ def read(path: Path) -> dict[str, Any]:
     Raises `StackFileError` if the file is missing, or if the engine would reject it or ignore a part of it.
     """
     try:
-        content = engine_yaml.load(path.read_bytes())
+        return _sections(path, engine_yaml.load(read_limited(path)))
+    except LimitError as error:
+        message = f"{path} {error}"
+        raise StackFileError(message) from error
     except OSError as error:
         message = (
             f"{path} cannot be read ({error.strerror}); a stack's configuration is in Pulumi.<stack>.yaml"
@@ -48,11 +52,6 @@ def read(path: Path) -> dict[str, Any]:
         raise StackFileError(message) from error
     except (yaml.YAMLError, UnicodeDecodeError) as error:
         raise StackFileError(_fault(path, error)) from error
-    config = content.get("config") or {} if isinstance(content, dict) else None
-    if not isinstance(config, dict):
-        message = f"{path} has no mapping `config:` at its top"
-        raise StackFileError(message)
-    return _sections(path, config)
 
 
 def plain_sections(path: Path) -> dict[str, dict[str, Any]]:
@@ -96,8 +95,12 @@ def _fault(path: Path, error: Exception) -> str:
     return f"{path} is not valid YAML in line {mark.line + 1}: {problem}{hint}"
 
 
-def _sections(path: Path, config: Mapping[Any, Any]) -> dict[str, Any]:
+def _sections(path: Path, content: Any) -> dict[str, Any]:
     """Return our sections by name. The engine treats a key without a namespace as the project's."""
+    config = content.get("config") or {} if isinstance(content, dict) else None
+    if not isinstance(config, dict):
+        message = f"{path} has no mapping `config:` at its top"
+        raise StackFileError(message)
     found: dict[str, Any] = {}
     spelled: dict[str, str] = {}
     for key, value in config.items():
@@ -116,9 +119,12 @@ def _sections(path: Path, config: Mapping[Any, Any]) -> dict[str, Any]:
 
 
 def section(text: str) -> Any:
-    """Decode a section from JSON text, as the engine passes it to programs and as users may also set it."""
+    """Decode a section from JSON text, as the engine passes it to programs and as users may also set it.
+
+    Raises LimitError.
+    """
     try:
-        return json.loads(text) if text else None
+        return load_json(text) if text else None
     except json.JSONDecodeError:
         return text
 

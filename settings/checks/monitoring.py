@@ -3,6 +3,9 @@
 import re
 from collections.abc import Iterator
 
+import yaml  # type: ignore[import-untyped]
+
+from services.yaml_limits import LimitedLoader, LimitError
 from settings.checks.check import Check, Context
 from settings.checks.cloud import is_loopback
 from settings.checks.receivers import LOOPBACK
@@ -111,10 +114,11 @@ def rules(context: Context) -> Iterator[Problem]:
     text = context.config.monitoring.rules
     if not text:
         return
-    import yaml  # type: ignore[import-untyped]
-
     try:
-        content = yaml.safe_load(text)
+        content = yaml.load(text, LimitedLoader)  # noqa: S506 -- it is a SafeLoader
+    except LimitError as exc:
+        yield Problem(key="monitoring.rules", text=str(exc))
+        return
     except yaml.YAMLError as exc:
         message = " ".join(str(exc).split())
         yield Problem(key="monitoring.rules", text=f"is not valid YAML: {message}")

@@ -1,5 +1,6 @@
 """`cloud.endpoint` is found in a stack file however the YAML is laid out, and no other endpoint is."""
 
+import io
 import json
 from types import SimpleNamespace
 
@@ -20,7 +21,10 @@ OTHERS = {
 
 
 def endpoint_in(text):
-    return endpoint_of(SimpleNamespace(read_bytes=text.encode, is_file=lambda: True)) or None
+    return (
+        endpoint_of(SimpleNamespace(open=lambda _mode: io.BytesIO(text.encode()), is_file=lambda: True))
+        or None
+    )
 
 
 @pytest.mark.parametrize(
@@ -45,6 +49,9 @@ def endpoint_in(text):
         ("config:\n  galera-swarm:cloud:\n    endpoints: 3", None),
         (f"config:\n  cloud:\n    endpoint:\t{URL}\n", URL),
         (f"config:\n  cloud:\n    endpoint: {URL}\n  servers: {{\n", URL),
+        (f"config:\n  cloud:\n    endpoint: {URL}\n  a: 'open\n  b: 1\n", URL),
+        (f"config:\n  cloud:\n    endpoint: {URL}\n  a: 2026-13-45\n", URL),
+        (f"config:\n  cloud: {{\n    endpoint: {URL}\n  }}\n   a: b: c\n", URL),
         ("", None),
     ],
 )
