@@ -251,6 +251,7 @@ MODULES = (
         31,
         _members("supervision/stall", "supervision/activity", "supervision/locks", "supervision/hung"),
     ),
+    Module("galera_service/deadlocks", 3, 40, _members("supervision/stall", "supervision/activity")),
     Module("galera_service/applications", 5, 10, _members("supervision/stall", "supervision/locks")),
     Module(
         "galera_service/memory", 5, 15, f"{_members('supervision/memory')} components/host/shell/thrashing.sh"

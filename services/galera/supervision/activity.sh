@@ -7,8 +7,12 @@
 # one is known, and `flow` is "mute" if the server did not answer the last health poll.
 
 : "${proc_dir:=/proc}" "${block_dir:=/sys/block}"
-# This pattern is for a statement in upper case. The client prints a newline as \n.
+# These patterns are for a statement in upper case. The client prints a newline as \n. A local statement
+# delays other commits only while it commits. Any other may be replicated as DDL is: no transaction commits
+# from its start to its end, however long it waits for a lock.
 readonly read_statement='^([ (]|\\[NT])*(SELECT|SHOW|WITH)'
+readonly local_statement='^([ (]|\\[NT]|/\*.*\*/)*(SELECT|SHOW|WITH|INSERT|REPLACE|UPDATE|DELETE|LOAD|LOCK|HANDLER|CHECK|CALL|DO|SET|BEGIN'\
+'|BACKUP|FLUSH.*(LOCAL|READ LOCK|EXPORT)|(CREATE|DROP)( OR REPLACE)? TEMPORARY)'
 readonly ddl_statement='^([ ]|\\[NT]|/\*.*\*/)*(ALTER|CREATE|DROP|OPTIMIZE|REPAIR|TRUNCATE)'
 
 # Returns 0 if the server has worked on a transaction since the last sample, 1 if not, and 2 if that is
@@ -42,15 +46,15 @@ sample_activity() {
 is_out_of_space() { [[ -n $(room_left 1024) ]]; }
 
 # Finds the appliers and the sessions that may block them: DDL and large commits run in the client's thread.
-# Readers are skipped, or they would hide a stall. The first statement needs no temporary file, so it works on
-# a full disk. It returns 1 if the server was too slow. It sets runs_ddl if DDL is running, and these locals
-# of examine_stall (stall.sh):
+# The first statement needs no temporary file, so it works on a full disk. It returns 1 if the server was too
+# slow. It sets runs_ddl if DDL is running, and these locals of examine_stall (stall.sh):
 #   cause           what the server seems to wait for: disk-full, stalled-lock, or stalled if that is unknown
 #   threads         the kernel's ids of those threads, if the server reports them; if empty, all are sampled
 #   sampled_seqno   the seqno of the last commit
 #   desynced        not empty if wsrep_local_state is 2 (Donor/Desynced), as during a backup or an SST
 #   queue_length    the length of the receive queue
 #   has_commits     not empty if a client's write is under way, and does not wait for a table's lock
+#   ddl_waits       not empty if a client's DDL waits for a lock, and no other DDL is running
 #   since_dump      the samples since a query of mariadb-dump or mydumper was seen
 # If the last poll got no answer (flow=mute), the status is not queried, so sampled_seqno, desynced and
 # queue_length keep their values.
@@ -58,7 +62,7 @@ find_threads() {
     local id user command seconds state statement has_status=""
     local query="SHOW PROCESSLIST; SELECT 'thread', CONCAT(id, ':', tid) FROM information_schema.processlist"
     local -A counts=()
-    cause=stalled threads="" has_commits="" since_dump=$((${since_dump:-0} + 1))
+    cause=stalled threads="" has_commits="" ddl_waits="" since_dump=$((${since_dump:-0} + 1))
     [[ $flow == mute ]] || query+="; SHOW GLOBAL STATUS
         WHERE Variable_name IN ('wsrep_last_committed', 'wsrep_local_state', 'wsrep_local_recv_queue')"
     # Three kinds of rows arrive: sessions, whose id is a number; "thread SESSION:TID"; and status variables.
@@ -69,27 +73,39 @@ find_threads() {
         wsrep_last_committed) sampled_seqno=$user has_status=yes ;;
         wsrep_local_state) desynced=${user//[!2]/} ;;
         wsrep_local_recv_queue) queue_length=$user ;;
-        esac
-        [[ $id =~ ^[0-9]+$ ]] || continue
-        [[ $statement != 'SELECT /*!40001 SQL_NO_CACHE */'* ]] || since_dump=0
-        if [[ $user != 'system user' && $command != Killed && $state != Roll* ]]; then
-            [[ $command != Sleep && $seconds != 0 && ! ${statement^^} =~ $read_statement ]] || continue
-        fi
-        counts[$id]=yes
-        if [[ $user != @(system user|galera_swarm_agent) && $command == @(Query|Execute|Killed) ]]; then
-            [[ $state == @(Waiting for *lock|Waiting for *flush|User *) ]] || has_commits=yes
-        fi
-        [[ $state == Waiting* || ! ${statement^^} =~ $ddl_statement ]] || runs_ddl=yes
-        case $user:$state in
-        *'free space'* | *'disk space'*) cause=disk-full ;;
-        'system user:Waiting for '*lock | 'system user:Waiting '*isolation | 'system user:Waiting '*flush)
-            [[ $cause == disk-full ]] || cause=stalled-lock
-            ;;
+        [0-9]*) classify_session ;;
         esac
     done < <(as_supervisor "$query" | tr '\t' '\037')
+    # A desynced member's DDL waits for a backup or a global read lock.
+    [[ -z $runs_ddl$desynced ]] || ddl_waits=""
+    [[ -z $ddl_waits || $cause == disk-full ]] || cause=stalled-lock
     # DDL uses helper threads, as for a full-text index, so all threads count.
     [[ -z $runs_ddl ]] || threads="" cause=${cause%-lock}
     [[ -n $has_status || $flow == mute ]]
+}
+
+# Evaluates one row of the process list, in the locals of find_threads. Readers and sleepers are skipped, or
+# they would hide a stall. So is the account mysql, which closes sessions because of the stall.
+classify_session() {
+    [[ $statement != 'SELECT /*!40001 SQL_NO_CACHE */'* ]] || since_dump=0
+    statement=${statement^^}
+    if [[ $user != 'system user' && $command != Killed && $state != Roll* ]]; then
+        [[ $user != mysql && $command != Sleep && $seconds != 0 && $state != User\ * ]] || return 0
+        [[ ! $statement =~ $read_statement ]] || return 0
+    fi
+    counts[$id]=yes
+    case $user:$state in
+    *'free space'* | *'disk space'*) cause=disk-full ;;
+    'system user:Waiting for '*lock | 'system user:Waiting '*isolation | 'system user:Waiting '*flush)
+        [[ $cause == disk-full ]] || cause=stalled-lock
+        ;;
+    *':Waiting for '*lock | *':Waiting for '*flush) [[ $statement =~ $local_statement ]] || ddl_waits=yes ;;
+    'system user:'* | galera_swarm_agent:*) ;;
+    *) [[ $command != @(Query|Execute|Killed) ]] || has_commits=yes ;;
+    esac
+    # CREATE TABLE ... SELECT is a transaction, which sends data and commits.
+    [[ $state == @(Waiting*|Sending data|Commit|Query end|Freeing items) || $statement =~ $local_statement ||
+        ! $statement =~ $ddl_statement ]] || runs_ddl=yes
 }
 
 # An idle thread wakes about once a second, for microseconds. A thread starved of CPU is runnable in every

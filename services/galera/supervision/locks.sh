@@ -15,8 +15,8 @@
 #   rounds_without_applier   the consecutive queries of the peers that found none that applies transactions
 #   has_killed_sessions      not empty once the sessions were closed at a limit
 #
-# They also read has_commits (a client's write is under way), `desynced` (the server is in the donor state),
-# queue_length (of the receive queue), and `applying` (the peers that are not stalled; survey_peers sets it).
+# They also read has_commits, ddl_waits, `desynced` and queue_length (find_threads sets them), and
+# `applying` (the peers that are not stalled; survey_peers sets it).
 # The file `gives` names this donor's joiner. record_stall 404 makes the load balancers send no new sessions.
 
 readonly max_queued_behind_lock=1000000
@@ -49,8 +49,8 @@ is_clients_lock() {
         [[ $flow != pausing ]] || ((idle < samples_to_end_sessions)) || return 1
         # A holder of a write lock that commits waits for the applier, which waits for the lock. The server
         # does not show who holds a lock, so any waiting commit may be that deadlock, unless a dump explains
-        # the lock.
-        [[ -z $has_commits ]] || ((since_dump < samples_behind_lock))
+        # the lock. DDL that waits keeps every commit waiting.
+        [[ -z $has_commits$ddl_waits ]] || ((since_dump < samples_behind_lock))
     else
         # This may be FLUSH TABLES WITH READ LOCK or BACKUP STAGE. Writes must not wait for our own backups
         # and transfers.

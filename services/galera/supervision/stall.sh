@@ -6,7 +6,7 @@
 #
 # A member is stalled when its position does not advance, a peer is ahead of it, and nothing works on the next
 # transaction. The last condition (activity.sh) spares a long ALTER, a large transaction, a starved CPU and a
-# slow disk, however long they take.
+# slow disk, however long they take. DDL that waits for a lock while commits wait for it needs no peer as proof.
 #
 # These files are in run_dir:
 #   progress   MICROSECONDS POSITION FLOW BACKLOG of the last poll
@@ -22,8 +22,8 @@
 # machine stretches them.
 readonly samples_to_leave_pool=$((2 + ${GALERA_EXTRA_STALL_SAMPLES:-0}))
 readonly samples_to_end_sessions=$((samples_to_leave_pool + 3)) samples_to_restart=$((samples_to_leave_pool + 5))
-# A member that pauses no peer gets a grace period. It is longer if its applier waits for a lock, which may
-# soon be released.
+# A member that delays neither a peer nor a client's write gets a grace period. It is longer if its applier
+# waits for a lock, which may soon be released.
 readonly samples_while_harmless=25 samples_behind_lock=90
 
 # ---- at each poll ------------------------------------------
@@ -82,7 +82,7 @@ reset_backlog_if_full() { ! is_out_of_space || rm -f "$run_dir/in_step"; }
 examine_stall() { # POSITION
     local lock polled_seqno flow backlog idle=0 cause="" status="" disk_before="" threads="" position=$1 sampled_seqno=$1 desynced=""
     local ahead="" applying=0 paused=0 leaving=0 responding=0 peers=0
-    local has_commits="" queue_length=0 since_dump=$samples_behind_lock lock_samples=0 rounds_without_applier=0 has_killed_sessions=""
+    local has_commits="" ddl_waits="" queue_length=0 since_dump=$samples_behind_lock lock_samples=0 rounds_without_applier=0 has_killed_sessions=""
     local was_writer=""
     [[ ! -e $claim_file ]] || was_writer=yes
     local -A cpu_time_of=() switches_of=() was_runnable=()
@@ -104,11 +104,11 @@ examine_stall() { # POSITION
         esac
         is_position_unchanged || break
         relax_flow_control
+        # Work alone does not clear a recorded stall: this member would take the writer role back too soon.
         if ((idle)); then
             handle_stall || break
-        else
-            clear_stall
-            [[ $flow != mute ]] || break # Its position is unknown, so nothing else would end the loop.
+        elif [[ $flow == mute ]]; then
+            break # Its position is unknown, so nothing else would end the loop.
         fi
     done
     clear_stall
@@ -132,7 +132,9 @@ handle_stall() {
         return
     fi
     [[ -n $ahead ]] || survey_peers
-    if [[ -z $ahead && $flow != pausing && $cause != disk-full ]]; then
+    if is_deadlocked; then
+        was_behind=yes
+    elif [[ -z $ahead && $flow != pausing && $cause != disk-full ]]; then
         ((responding < peers)) || note "$run_dir/in_step" "$backlog"
         return 1
     fi
@@ -150,6 +152,8 @@ handle_stall() {
     fi
 }
 
+is_deadlocked() { [[ -n $ddl_waits && -n $has_commits ]]; }
+
 # An unresponsive server has no known position. If all peers are paused and none requests the pause, this
 # server must be the cause. Otherwise it is left alone: a server that is merely full needs its one spare
 # connection for an administrator.
@@ -158,12 +162,12 @@ pauses_all_others() {
     ((peers && paused == peers))
 }
 
-# Escalates step by step, and only as far as the peers need. Only a full disk is certain from the start. It
+# Escalates step by step, and only as far as the writes need. Only a full disk is certain from the start. It
 # returns 1 when it has killed the server.
 unblock_cluster() {
     local grace=$samples_while_harmless
     [[ $cause != stalled-lock ]] || grace=$samples_behind_lock
-    [[ $flow != @(pausing|mute) ]] || grace=0
+    [[ $flow != @(pausing|mute) && -z $has_commits$ddl_waits ]] || grace=0
     if [[ $cause == disk-full ]] || ((idle >= samples_to_restart)); then record_stall 503; else record_stall 404; fi
     if [[ $cause == disk-full ]] || ((idle >= grace + samples_to_restart)); then
         ! restart_stalled_server
@@ -252,7 +256,8 @@ record_incident() { # WHAT_IS_DONE
 
 # A server stuck inside the commit order cannot shut down, so it is killed; its commits are in the redo log,
 # and IST brings the rest. That counts as a crash, so either the others have quorum without it, or it first
-# gives up its weight. If all members are stalled, they stay, since they can still serve reads.
+# gives up its weight. If all members are stalled, they stay, since they can still serve reads. A sole
+# member restarts only to end a deadlock.
 #
 # Members leave one at a time, since Galera loses quorum if a weight changes while a member fails. Each
 # announces its intent before it queries its peers, so of any two, at least one sees the other and retries
@@ -261,7 +266,7 @@ restart_stalled_server() {
     local result
     : >"$run_dir/left_stalled"
     survey_peers
-    if ((leaving || !applying)) || ! is_position_unchanged || ! { ((2 * applying > peers + 1)) || give_up_weight; }; then
+    if ! { is_position_unchanged && may_leave; }; then
         rm -f "$run_dir/left_stalled"
         pause "0.$((RANDOM % 6))"
         return 1
@@ -271,6 +276,11 @@ restart_stalled_server() {
     set_phase stopping
     read_note "$run_dir/server_pid"
     kill -KILL "$result"
+}
+
+may_leave() {
+    ((peers)) || { is_deadlocked; return; }
+    ((applying && !leaving)) && { ((2 * applying > peers + 1)) || give_up_weight; }
 }
 
 # Sets this member's weight in the quorum to 0, provided that all peers answer.

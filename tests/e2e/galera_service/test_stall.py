@@ -168,7 +168,7 @@ def test_a_deadlock_of_lock_tables_and_ddl_ends_although_it_pauses_nobody(member
         eventually("the DDL waits", lambda: bool(members.sql(1, waiting)))
         with pytest.raises(pymysql.OperationalError, match="Lost connection"):
             session.cursor().execute("INSERT INTO dumped.t VALUES (1)")
-    assert code(members, 1, INCIDENT_FILE) == "stalled"
+    assert code(members, 1, INCIDENT_FILE) == "stalled-lock"
     members.synced(*NUMBERS)
     assert len({members.sql(n, "SELECT id FROM dumped.t") for n in NUMBERS}) == 1
 

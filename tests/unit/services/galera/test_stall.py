@@ -21,7 +21,7 @@ step=0
 pause() { [[ $1 != "$stall_interval" ]] || ((step + 1 < ${#left[@]} && ++step)); }
 sample_activity() {
     cause=${left[step]} desynced=${is_desynced-} has_commits=${is_committing-}
-    queue_length=${queue-0} since_dump=${dump_seen-999}
+    ddl_waits=${is_ddl_waiting-} queue_length=${queue-0} since_dump=${dump_seen-999}
     [[ $cause != late ]] || return 2
     [[ $cause == work ]]
 }
@@ -155,13 +155,43 @@ TOLERATED = "2: 404 stalled-lock tolerated"
         (LOCKED * 5, {}, TOLERATED),
         (HANGS * 3, GLOBAL_LOCK, "2: 404 paused tolerated"),
         (LOCKED * 5, {"is_committing": "yes", "dump_seen": "3"}, TOLERATED),
-        (LOCKED * 5, {"is_committing": "yes"}, "2: 404 stalled-lock, 7: 503 stalled-lock"),
+        (LOCKED * 5, {"is_ddl_waiting": "yes", "is_committing": "yes", "dump_seen": "3"}, TOLERATED),
     ],
-    ids=["table", "global", "dump", "deadlock"],
+    ids=["table", "global", "dump", "DDL behind a dump"],
 )
 def test_a_clients_lock_is_tolerated(member: Shell, samples: str, facts: dict[str, str], done: str) -> None:
     assert examined(member, samples, "free", AHEAD, **facts) == done
     assert not (member.run_dir / "locked").exists()
+
+
+COMMITS, DDL = {"is_committing": "yes"}, {"is_ddl_waiting": "yes"}
+SESSIONS = "2: 404 stalled-lock, 5: sessions, 6: sessions, 7: 503 stalled-lock"
+
+
+@pytest.mark.parametrize(
+    ("samples", "others", "facts", "done"),
+    [
+        (LOCKED * 2, [AHEAD, AHEAD], COMMITS, f"{SESSIONS}, 7: kill"),
+        (LOCKED * 2, [AHEAD, AHEAD], DDL, f"{SESSIONS}, 7: kill"),
+        (HANGS, [AHEAD, AHEAD], COMMITS, RESTART),
+        (LOCKED * 2, [], COMMITS | DDL, f"{SESSIONS}, 7: kill"),
+        ("stalled-lock " * 7, [STALLED, STALLED], COMMITS | DDL, SESSIONS),
+        (LOCKED * 2, [], DDL, ""),
+        (LOCKED * 2, [], COMMITS, ""),
+    ],
+    ids=["a commit", "DDL", "no lock", "alone", "on all members", "DDL that may be local", "a local lock"],
+)
+def test_waiting_writes_get_no_grace_period_although_no_peer_is_paused(
+    member: Shell, samples: str, others: list[str], facts: dict[str, str], done: str
+) -> None:
+    assert examined(member, samples, "free", *others, **facts) == done
+
+
+def test_a_stall_stays_recorded_until_the_position_advances(member: Shell) -> None:
+    shows = 'report() { echo "$step: $1"; }; examine_stall 10'
+    script = "survey_peers() { ahead=p0; }; " + EXAMINE.replace("examine_stall 10", shows)
+    output = member.run(script, samples="stalled stalled work work work", own_flow="free")
+    assert output.splitlines() == ["2: 404 stalled", "5: applying"]
 
 
 @pytest.mark.parametrize(
@@ -303,6 +333,33 @@ def test_a_schema_change_may_wait_for_threads_that_work_for_it(
     (member.run_dir / "rows").write_text("\n".join(rows))
     for n in (0, 1):
         fake_proc(member.peers.root / f"proc{n}", member.data, {107: WAITS[n], 108: BURNS[n]}, IDLE_DISK[n])
+    assert sampled(member) == verdict
+
+
+@pytest.mark.parametrize(
+    ("waiting", "user", "state", "statement", "verdict"),
+    [
+        ("RENAME TABLE a TO b", "mysql", "Filling schema table", "INSERT INTO seen", "stalled-lock"),
+        ("/* m */ ALTER TABLE a", "app", "User sleep", "CALL worker()", "stalled-lock"),
+        ("TRUNCATE a", "app", "Sending data", "SELECT 1", "stalled-lock"),
+        ("DROP TABLE a", "app", "copy to tmp table", "ALTER TABLE a", "works"),
+        ("DROP TABLE a", "app", "Collecting statistics", "ANALYZE TABLE a", "works"),
+        ("DROP TABLE a", "app", "Updating", "UPDATE b", "works"),
+        ("INSERT INTO a", "app", "Sending data", "SELECT 1", "stalled"),
+        ("FLUSH TABLES WITH READ LOCK", "app", "Sending data", "SELECT 1", "stalled"),
+    ],
+)
+def test_a_statement_that_waits_for_a_lock_beside_a_busy_session(
+    member: Shell, waiting: str, user: str, state: str, statement: str, verdict: str
+) -> None:
+    rows = [
+        f"6\tapp\t10.0.0.9:1\tshop\tQuery\t9\tWaiting for table metadata lock\t{waiting}\t0.000",
+        f"7\t{user}\t10.0.0.9:2\tshop\tQuery\t9\t{state}\t{statement}\t0.000",
+        *("thread\t6:106", "thread\t7:107", "wsrep_last_committed\t10\n"),
+    ]
+    (member.run_dir / "rows").write_text("\n".join(rows))
+    for n in (0, 1):
+        fake_proc(member.peers.root / f"proc{n}", member.data, {106: WAITS[n], 107: BURNS[n]}, IDLE_DISK[n])
     assert sampled(member) == verdict
 
 
