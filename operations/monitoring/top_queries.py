@@ -145,7 +145,9 @@ def _read(member: Member, port: int, password: str) -> Counts | str | None:
             connect(member.target, deadline_seconds=SSH_SECONDS) as server,
             sql(server, port, password) as client,
         ):
-            if not int(rows(client, "SELECT @@performance_schema")[0][0]):
+            if not int(
+                rows(client, "SELECT @@performance_schema AND @@performance_schema_digests_size")[0][0]
+            ):
                 return None
             return {
                 (database, digest, (text or _OTHERS).strip()): (int(taken), int(calls), int(examined))

@@ -31,10 +31,12 @@ from operations.shell.ssh import is_interactive
 from providers.containers import require_container
 from providers.ssh import SshError, UnreachableError
 
-#: Runs in the container with the client's options as arguments. The login file is unlinked at once.
+#: Runs in the container with the client's options as arguments. The login file is unlinked at once. Without
+#: the scripts' init-command, reads see all earlier commits, as those of any client do.
 _CLIENT = """
 . /opt/galera-swarm/member.sh && . /opt/galera-swarm/server.sh && login=$(mktemp "$run_dir/login.XXXXXXXX") &&
-    client_config "$login" root "$secrets_dir/galera_root_password" && exec 9<"$login" || exit
+    client_config "$login" root "$secrets_dir/galera_root_password" &&
+    sed -i /^init-command=/d "$login" && exec 9<"$login" || exit
 rm -f "$login"
 export MYSQL_HISTFILE=/dev/null LC_ALL=C.UTF-8
 exec "$(program mariadb mysql)" --defaults-file=/dev/fd/9 --default-character-set=utf8mb4 --comments "$@"

@@ -129,6 +129,8 @@ def _client(
         password=password.encode(),
         charset="utf8mb4",
         autocommit=None,
+        # Otherwise no read would return during a schema change, or from a member that a dump has locked.
+        init_command="SET wsrep_sync_wait = 0",
         defer_connect=True,
         connect_timeout=10,
         client_flag=CLIENT.MULTI_STATEMENTS if for_scripts else 0,

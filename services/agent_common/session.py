@@ -2,12 +2,13 @@
 
 import socket
 import ssl
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
 import pymysql
 
-from services.agent_common.login import SESSION, WRITER_ROLE, is_from_server, log_in
+from services.agent_common.login import AGENT_USER, SESSION, WRITER_ROLE, is_from_server, log_in
 
 
 def forget_tls_errors() -> None:
@@ -26,7 +27,7 @@ def open_session(
     authority: str,
     seconds: float | None,
     *,
-    settings: str,
+    settings: Sequence[str] = (),
     **options: Any,
 ) -> "pymysql.Connection[Any]":
     """Return a session with autocommit. Raises MySQLError. seconds: the limit for each answer.
@@ -37,8 +38,10 @@ def open_session(
     context = ssl.create_default_context(cadata=authority) if authority else None
     if context:
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # MySQL's generated certificates lack extensions
+    if user == AGENT_USER:  # An agent must not hang on a member that applies nothing.
+        settings = [*settings, "wsrep_sync_wait = 0"]
     options |= {"ssl": context, "read_timeout": seconds, "write_timeout": seconds, "autocommit": True}
-    options |= {"init_command": f"{SESSION}, {settings}", "port": address[1], "connect_timeout": 3}
+    options |= {"init_command": ", ".join([SESSION, *settings]), "port": address[1], "connect_timeout": 3}
 
     def attempt(name: str) -> "pymysql.Connection[Any]":
         forget_tls_errors()

@@ -286,6 +286,7 @@ MODULES = (
         36,
         f"{_members('routing/claim')} components/dead_peers.py services/load_balancer/writer.lua",
     ),
+    Module("galera_service/current_reads", 3, 37, _members("routing/local_reads", "routing/claim")),
     Module("galera_service/read_only", 3, 36, f"{_members('server/read_only')} providers/galera/sql.py"),
     Module("galera_service/login_audit", 1, 36, "services/agent_common/login.py"),
     Module(

@@ -42,7 +42,6 @@ class Login:
             self.authority,
             seconds,
             host=self.name,
-            settings="wsrep_sync_wait = 0",
             client_flag=pymysql.constants.CLIENT.MULTI_STATEMENTS,
         )
 

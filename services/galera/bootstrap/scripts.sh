@@ -242,7 +242,7 @@ init_client_config() { # PASSWORD_FILE
         for directory in "$config_dir/mariadb.conf.d" "$config_dir/conf.d"; do
             [[ ! -d $directory ]] || printf '!includedir %s/\n' "$directory"
         done
-        sed "s#^socket=.*#socket=$run_dir/newborn.sock#" "$run_dir/login"
+        sed "/^init-command=/d; s#^socket=.*#socket=$run_dir/newborn.sock#" "$run_dir/login"
         printf 'host=localhost\nprotocol=socket\n[mysql]\nmax-allowed-packet=1G\nloose-skip-print-query-on-error\n'
     } >"$login"
     rm -f "$run_dir/login"

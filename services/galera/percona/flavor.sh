@@ -44,6 +44,8 @@ cluster_options() { printf '%s\n' pxc_encrypt_cluster_traffic=OFF pxc_maint_tran
 transfer_options() { printf '%s\n' wsrep_sst_method=xtrabackup-v2; }
 transfer_script_options() { printf '%s\n' sst-syslog=-1; }
 
+init_file_option() { :; } # Dumps that lock get no exception from wsrep_sync_wait.
+
 monitor_options() { :; } # This client uses TLS on a socket only on request.
 
 # An SST is received here, inside the data directory, unless the user sets a tmpdir. The server's script fails

@@ -7,6 +7,8 @@
 # and for /reserved it is 409 if the member has reserved the role. The status is 000 if the connection fails,
 # and empty if no answer arrives. The read_* functions return their text in `result`.
 
+. "${BASH_SOURCE[0]%/*}/local_reads.sh"
+
 # These are the seconds from the start of a handover until its remaining sessions are cut, and until it ends
 # in any case.
 readonly cut_after=5 release_after=15
@@ -74,6 +76,10 @@ resign_as_writer() {
     local handover_start="" closer_pid=""
     until hand_over; do
         pause 0.1
+    done
+    while is_routing && [[ -e $local_reads_file ]]; do
+        pause 0.4
+        hand_over
     done
 }
 
@@ -162,9 +168,9 @@ _rule_reserve() {
     return 0
 }
 
-# Rule 6.
+# Rule 6. The former writer's last commits may still be in this member's queue.
 _rule_claim() {
-    if ! is_reserved_by "$younger"; then
+    if ! is_reserved_by "$younger" && catch_up; then
         [[ ! -e $cut_file ]] || rm -f "$cut_file"
         handover_start="" closer_pid="" unanswered_since=()
         say "This member is now the writer of the load balancers"
@@ -188,10 +194,14 @@ has_several_older_members() { [[ $older == *$'\n'* ]]; }
 # Performs one step of a handover, and returns 0 when this member has no reservation any more. No step waits
 # for clients, so a member that recovers meanwhile becomes the writer again at once.
 hand_over() {
+    local has_readers=""
     [[ ! -e $claim_file ]] || { rm -f "$claim_file" && say "This member hands the writer role over"; }
+    if has_local_readers; then
+        if may_close_gently; then has_readers=yes; else kill_local_readers; fi
+    fi
     [[ -s $reserved_file ]] || return 0
     : "${handover_start:=$SECONDS}"
-    if ! has_writer_sessions || ((SECONDS - handover_start >= release_after)); then
+    if { [[ -z $has_readers ]] && ! has_writer_sessions; } || ((SECONDS - handover_start >= release_after)); then
         [[ -n $closer_pid && ! -e $cut_file ]] || kill_cut_sessions
         : >"$reserved_file" # Clients are waiting, and a busy server is slow to start rm.
         rm -f "$cut_file"
@@ -207,6 +217,12 @@ hand_over() {
         : >"$cut_file"
     fi
     return 1
+}
+
+# Returns 0 while sessions get time to end between transactions. Without quorum they get none, because the
+# other members do not wait for this one.
+may_close_gently() {
+    [[ -s $reserved_file ]] && ((SECONDS - ${handover_start:-$SECONDS} <= cut_after)) && is_in_primary_component
 }
 
 # A member that does not answer may still be the writer. It counts until Galera has had time to evict it,

@@ -44,10 +44,10 @@ has_no_long_transaction() {
 }
 
 # Load balancers cannot see where a transaction ends, so the former writer closes their sessions. A replica's
-# session never pauses, and the replica resumes by itself.
+# session never pauses, and the replica resumes by itself. The local readers (local_reads.sh) end with them.
 close_writer_sessions() {
     # While the member is leaving, drain closes all sessions.
-    [[ $(noted "$drain_file") == leaving ]] || close_sessions "$(balancer_host_patterns)" &
+    [[ $(noted "$drain_file") == leaving ]] || or_condition=$(local_reader_condition) close_sessions "$(balancer_host_patterns)" &
     kill_balancer_sessions "command LIKE 'Binlog Dump%'"
 }
 
@@ -81,9 +81,11 @@ balancer_host_patterns() {
 }
 
 # Prints an SQL condition for sessions from these hosts. If drain_stopping_balancers has set only_existing,
-# the condition leaves out sessions that start later. It also leaves out those of spared_user.
+# the condition leaves out sessions that start later. It also leaves out those of spared_user, and adds those
+# that meet or_condition.
 host_condition() { # PATTERNS
-    printf "(host LIKE '%s')%s" "${1// /\' OR host LIKE \'}" "${only_existing:+ AND id < CONNECTION_ID()}"
+    printf "(host LIKE '%s'%s)%s" "${1// /\' OR host LIKE \'}" "${or_condition:+ OR $or_condition}" \
+        "${only_existing:+ AND id < CONNECTION_ID()}"
     [[ -z ${spared_user-} ]] || printf " AND user <> '%s'" "$spared_user"
 }
 

@@ -46,13 +46,40 @@ default_options() {
     # Otherwise a session that first writes with wsrep_on=OFF, as that of events.sh does, puts checksums into
     # its later write sets. The other members cannot apply those, and vote this one out.
     [[ $(server_series) == - ]] || (($(server_series) < 1104)) || printf '%s\n' binlog_legacy_event_pos=ON
-    # Only statement digests are enabled, since every other instrument costs time and memory.
-    [[ -z ${GALERA_QUERY_STATISTICS-} ]] ||
-        printf 'performance_schema%s\n' =ON '_instrument=%=OFF' '_instrument=statement/%=ON' \
-        _digests_size=2000 _{accounts,hosts,users,session_connect_attrs}_size=0 \
+    performance_schema_options
+}
+
+# The performance schema tells init_file_option the name of a client's program, in about 2 MB. With
+# queryStatistics it has statement digests too. Every other instrument costs time and memory. A user who
+# configures it without that key gets MariaDB's own sizes.
+performance_schema_options() {
+    printf 'performance_schema=ON\n'
+    if [[ -n ${GALERA_QUERY_STATISTICS-} ]]; then
+        printf 'performance_schema%s\n' '_instrument=%=OFF' '_instrument=statement/%=ON' _digests_size=2000
+    elif grep -qsiE '^[^#;]*performance.schema' "$config_dir/conf.d/50-user.cnf"; then
+        return 0
+    else
+        printf 'performance_schema%s\n' '_instrument=%=OFF' _digests_size=0 _max_statement_stack=1 \
+            _max_{cond,file,mutex,rwlock,socket,stage,statement,memory}_classes=0 _max_{sql_text,digest}_length=0
+    fi
+    printf 'performance_schema%s\n' _{accounts,hosts,users}_size=0 \
         _events_{waits,stages,statements,transactions}_history{,_long}_size=0 \
         _max_{cond,file,mutex,rwlock,socket,table,program,prepared_statements}_instances=0 \
         _max_{file_handles,table_handles,table_lock_stat,index_stat,metadata_locks}=0
+}
+
+# Prints the option that lets dumps and the metrics exporter read without waiting for other members' commits.
+# A dump would wait for the appliers that its own locks block, and the exporter must report a stalled member.
+# The user's init_connect runs afterwards. Ours is a SET, which also works without quorum or with an expired
+# password. MariaDB skips init_connect for accounts with CONNECTION ADMIN.
+init_file_option() {
+    cat >"$run_dir/init.sql" <<-'SQL' && printf -- --init-file=%s "$run_dir/init.sql"
+		SET SESSION sql_mode = '';
+		SET GLOBAL init_connect = CONCAT_WS('; ', CONCAT('SET wsrep_sync_wait = IF(USER() LIKE ''swarm_monitoring@%'' OR EXISTS ',
+		    '(SELECT 1 FROM performance_schema.session_account_connect_attrs WHERE processlist_id = CONNECTION_ID() ',
+		    'AND attr_name = ''program_name'' AND attr_value IN (''mysqldump'', ''mydumper'')), 0, @@wsrep_sync_wait)'),
+		    IF(LENGTH(@@init_connect), @@init_connect, NULL));
+	SQL
 }
 
 # These functions print options that override the user's, in addition to those of all flavors. The listed

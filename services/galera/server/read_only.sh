@@ -149,7 +149,7 @@ as_local_root() {
     client=$(program mariadb mysql) && client_config "$login" root "$secrets_dir/galera_root_password" || return 1
     monitor_options >>"$login"
     output=$(as_mysql timeout 30 "$client" --defaults-file="$login" --host=localhost --connect-timeout=2 --default-character-set=utf8mb4 \
-        --delimiter=// --init-command="SET sql_mode = '', lock_wait_timeout = 3" 2>&1) && rm -f "$login" && return
+        --delimiter=// --init-command="SET sql_mode = '', lock_wait_timeout = 3, wsrep_sync_wait = 0" 2>&1) && rm -f "$login" && return
     rm -f "$login"
     say "Cannot switch read_only: ${output##*$'\n'}"
     return 1

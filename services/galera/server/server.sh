@@ -33,19 +33,24 @@ provider_options() {
 # Sets Galera's options in this order in one session, and then runs STATEMENT. With the plugin wsrep_provider
 # loaded, each option of Galera is a variable of its own, and a period is a number.
 set_provider_options() { # 'NAME=VALUE ...' [STATEMENT]
-    local client login=$run_dir/provider.$BASHPID.cnf option name literal plain="" for_plugin="" sql failed=1
+    local option name literal plain="" for_plugin=""
     for option in $1; do
         name=${option%%=*} literal="'${option#*=}'"
         [[ ! $option =~ =(PT)?([0-9.]+)S?$ ]] || literal=${BASH_REMATCH[2]}
         plain+="SET GLOBAL wsrep_provider_options = '$option'; "
         for_plugin+="SET GLOBAL wsrep_provider_${name//./_} = $literal; "
     done
-    client=$(program mariadb mysql) && client_config "$login" root "$secrets_dir/galera_root_password" || return 1
-    for sql in "$plain" "$for_plugin"; do
-        ! timeout 2 "$client" --defaults-file="$login" -e "$sql${2-}" 2>/dev/null || { failed=0 && break; }
-    done
+    as_administrator "$plain${2-}" || as_administrator "$for_plugin${2-}"
+}
+
+# Runs statements that need more privileges than as_supervisor has.
+as_administrator() { # STATEMENTS
+    local client login=$run_dir/administrator.$BASHPID.cnf status
+    client=$(program mariadb mysql) && client_config "$login" root "$secrets_dir/galera_root_password" "$(monitor_options)" || return 1
+    timeout 2 "$client" --defaults-file="$login" -e "$1" 2>/dev/null
+    status=$?
     rm -f "$login"
-    return "$failed"
+    return "$status"
 }
 
 # Galera verifies the issuer of a peer's certificate, but no name. A socket that accepts both TLS and plain
@@ -74,12 +79,14 @@ transfer_tls_options() {
 
 # Writes my.cnf: our defaults, the user's files, and the options that we control. `cpat` matches the entries
 # of the data directory that an SST must not delete. flavor.sh has the *_options that are not defined here.
+# With wsrep_sync_wait, a read sees what other members have committed (local_reads.sh).
 write_server_config() {
     local library directory
     library=$(galera_library) || return 1
     umask 077
     {
         default_options
+        printf '%s\n' '[mysqld]' wsrep_sync_wait=1
         # The user's files are in conf.d.
         for directory in "$config_dir/mariadb.conf.d" "$config_dir/conf.d"; do
             [[ ! -d $directory ]] || printf '!includedir %s/\n' "$directory"
@@ -134,7 +141,8 @@ link_log_directories() {
 
 # Writes an option file for a client, which keeps the password out of argument lists. While the server is
 # nearly full, crowded_file redirects clients to the extra port. There root replaces mysql, which can log in
-# only on the socket. The later option wins.
+# only on the socket. The later option wins. Our scripts ask about this member, above all when it applies
+# nothing, so their reads do not wait for it to catch up.
 client_config() { # FILE USER PASSWORD_FILE [OPTIONS]
     local password before="" after=""
     [[ ! -e $crowded_file ]] || case $2 in
@@ -144,7 +152,8 @@ client_config() { # FILE USER PASSWORD_FILE [OPTIONS]
     password=$(noted "$3")
     password=${password//\\/\\\\} password=${password//\"/\\\"}
     # From 11.4 on, clients would verify the certificate, needlessly on a local socket.
-    (umask 077 && printf '%s\n' '[client]' ${4:+"$4"} ${before:+"$before"} "user=$2" "password=\"$password\"" "socket=$socket" \
+    (umask 077 && printf '%s\n' '[mysql]' 'init-command=SET wsrep_sync_wait = 0' \
+        '[client]' ${4:+"$4"} ${before:+"$before"} "user=$2" "password=\"$password\"" "socket=$socket" \
         "${GALERA_TLS_CLIENTS:+disable-ssl-verify-server-cert}" ${after:+"$after"} >"$1") && chown mysql: "$1"
 }
 
@@ -237,14 +246,14 @@ start_server() { # ADDRESS START_POSITION OPTION...
     fi
     [[ $2 == - ]] || options+=("--wsrep-start-position=$2")
     # shellcheck disable=SC2207 # Each function prints one word or none.
-    options+=($(scheduler_option) $(read_only_option))
+    options+=($(scheduler_option) $(read_only_option) $(init_file_option))
     while read -r file; do
         copy_tls_file "$file" # It may have been renewed while the member was parked.
     done < <(tls_files)
     read_tls_requirement
     [[ $tls_required == OFF ]] || options+=(--require-secure-transport=ON)
     note "$run_dir/secure_transport" "$tls_required"
-    rm -f "$run_dir"/{status,was_primary,sst_synced,newest_view,view_now,views,gives,lost,step_down,draining,tables,trusted}
+    rm -f "$run_dir"/{status,was_primary,sst_synced,newest_view,view_now,views,gives,lost,step_down,draining,tables,trusted,local-reads}
     rm -f "$run_dir/serves" # The last poll was of the previous server.
     ((view_floor < 0)) || note "$run_dir/newest_view" "$((view_floor + 1))"
     read_note "$run_dir/server"

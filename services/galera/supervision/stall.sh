@@ -6,7 +6,7 @@
 #
 # A member is stalled when its position does not advance, a peer is ahead of it, and nothing works on the next
 # transaction. The last condition (activity.sh) spares a long ALTER, a large transaction, a starved CPU and a
-# slow disk, however long they take. DDL that waits for a lock while commits wait for it needs no peer as proof.
+# slow disk, however long they take. DDL that waits for a lock while commits wait for it is a stall by itself.
 #
 # These files are in run_dir:
 #   progress   MICROSECONDS POSITION FLOW BACKLOG of the last poll

@@ -142,7 +142,7 @@ class Login:
                 self.authority,
                 seconds,
                 host=host,
-                settings="wait_timeout = 86400",
+                settings=["wait_timeout = 86400"],
                 max_allowed_packet=1 << 30,
             )
         except (pymysql.Error, OSError, RuntimeError) as exc:  # the last: an unknown authentication plugin

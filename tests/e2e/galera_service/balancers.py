@@ -107,6 +107,11 @@ class Balancers:
         eventually("one writer of all", agree)
         return found.pop()
 
+    def await_first_writer(self) -> None:
+        """Waits for galera-1. Until its first checks, a load balancer may send clients to any member."""
+        eventually("one writer", lambda: sum(self.servers("writer").values()) == 1)
+        eventually("the oldest member writes", lambda: self.writers() == {"galera-1"})
+
     def await_checks(self, number: int, expected: str) -> None:
         """Waits until both load balancers have polled a member for two seconds after it logged that text.
 

@@ -233,12 +233,16 @@ class Members:
 
     @contextlib.contextmanager
     def connection(self, n: int, seconds: int = 3) -> Iterator["pymysql.Connection[pymysql.cursors.Cursor]"]:
-        """Yield a connection as root. `seconds` is the timeout for each answer."""
+        """Yield a connection as root, which reads what this member has now, even if it applies nothing.
+
+        `seconds` is the timeout for each answer.
+        """
         made = Connection(
             host=self.address(n),
             user="root",
             password=self.password.encode(),
             autocommit=True,
+            init_command="SET wsrep_sync_wait = 0",
             connect_timeout=seconds,
             read_timeout=seconds,
             write_timeout=seconds,

@@ -25,6 +25,8 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 WRITER_PORT, READER_PORT = 6446, 6447
 PASSWORD = "of-the-test"
+#: MariaDB runs no init_connect for an administrator, whose locking dumps therefore need the writer port.
+ACCOUNTS = {WRITER_PORT: "tools", READER_PORT: "dumper"}
 #: Longer than every step against a stall that pauses the cluster, and than a handover after the first step.
 HELD_SECONDS = 22
 FLOW_CONTROL = (
@@ -48,7 +50,8 @@ def balancers(lasting: Members) -> Iterator[Balancers]:
         "CREATE TABLE shop.visits (id SERIAL PRIMARY KEY)",
         "CREATE TABLE shop.big (id INT PRIMARY KEY, body TEXT)",
         "INSERT INTO shop.big SELECT seq, REPEAT(MD5(seq), 200) FROM shop.seq_1_to_5000",
-        f"GRANT ALL ON *.* TO tools IDENTIFIED BY '{PASSWORD}'",
+        *(f"GRANT ALL ON *.* TO {user} IDENTIFIED BY '{PASSWORD}'" for user in ACCOUNTS.values()),
+        f"REVOKE SUPER, CONNECTION ADMIN ON *.* FROM {ACCOUNTS[READER_PORT]}",
     ):
         lasting.sql(1, statement, 200)
     with closing(Balancers(lasting, lasting.scratch)) as made:
@@ -119,7 +122,7 @@ def client(balancers: Balancers, image: str, program: str, port: int, *mounts: s
         *(
             f"--host={balancers.endpoints[0].host}",
             f"--port={port}",
-            "--user=tools",
+            f"--user={ACCOUNTS[port]}",
             f"--password={PASSWORD}",
         ),
     ]
@@ -187,12 +190,18 @@ def test_a_dump_through_the_reader_port_stops_neither_writes_nor_readers(
 
 @pytest.mark.parametrize("port", [WRITER_PORT, READER_PORT])
 def test_mydumper(balancers: Balancers, port: int, tmp_path: Path) -> None:
-    """Its connections must all reach one member, as they do with `readerBalance: source`."""
+    """Its connections must all reach one member, as they do with `readerBalance: source`.
+
+    This release sends no program name, so the members cannot exempt it from wsrep_sync_wait.
+    """
+    (tmp_path / "my.cnf").write_text(
+        "[mydumper]\n" + "init-command=SET wsrep_sync_wait=0\n" * (port == READER_PORT)
+    )
     members = balancers.members
     sysbench.build(TOOLKIT, Path(__file__).with_name("toolkit"))
     mydumper = client(balancers, TOOLKIT, "mydumper", port, f"--volume={tmp_path}:/dump")
     with balancers.only_reader(3), application(balancers):
-        docker(*mydumper, "--database=shop", "--outputdir=/dump", timeout=300)
+        docker(*mydumper, "--defaults-file=/dump/my.cnf", "--database=shop", "--outputdir=/dump", timeout=300)
     files = sorted(tmp_path.glob("shop.*.sql"), key=lambda file: not file.name.endswith("-schema.sql"))
     verify_restore(members, "".join(file.read_text() for file in files))
 

@@ -21,7 +21,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 RTO_SECONDS = 15
 #: Far less than a deadlock lasts without the members' help, and enough for a busy machine.
 LIMIT_SECONDS = 3 * RTO_SECONDS
-SEEDS = [int(seed) for seed in os.environ.get("GALERA_SWARM_SEEDS", "1 2 3 4").split()]
+SEEDS = range(1, 31 if os.environ.get("GALERA_SWARM_THOROUGH") else 5)
 PRIVILEGES = "SELECT, INSERT, CREATE, ALTER, DROP, INDEX, LOCK TABLES, CREATE TEMPORARY TABLES"
 WAITING = "SELECT 1 FROM information_schema.processlist WHERE state LIKE 'Waiting%'"
 COLUMNS = (
@@ -35,7 +35,7 @@ def balancers(lasting: Members) -> Iterator[Balancers]:
     lasting.bootstrap(1, 2, 3)
     with closing(Balancers(lasting, lasting.scratch)) as made:
         made.start(1)
-        made.await_checks(1, "yes Synced")
+        made.await_first_writer()
         yield made
 
 

@@ -72,6 +72,7 @@ class Clients:
     def dumping(self, endpoint: Endpoint, seconds: int = TIMEOUT_SECONDS) -> Iterator[None]:
         """Lock a member like `mariadb-dump --lock-all-tables`, so that it applies nothing in the block."""
         with self._session(endpoint, seconds) as cursor:
+            cursor.execute("SET wsrep_sync_wait = 0")  # as the members set it for that program
             cursor.execute("FLUSH TABLES WITH READ LOCK")
             cursor.execute("SELECT * FROM soak.bulk")
             yield

@@ -5,6 +5,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
@@ -72,7 +73,7 @@ def test_across_datacenters_a_hanging_writer_is_waited_for_as_long_as_galera_wai
 def test_older_members_are_polled_without_perl_too(shell: Shell) -> None:
     shell.peers.program("perl", "exit 127")
     output = shell.run(
-        "status_of() { printf 503; }; contend_for_writer 10.0.0.9 & contender=$!; "
+        "status_of() { printf 503; }; catch_up() { :; }; contend_for_writer 10.0.0.9 & contender=$!; "
         'until [[ -e $claim_file ]]; do sleep 0.02; done; kill "$contender"'
     )
     assert output == "galera-swarm: This member is now the writer of the load balancers"
@@ -86,6 +87,10 @@ declare -A fake=([old/]=503 [young/]=200 [old/reserved]=202 [young/reserved]=202
 status_of() { printf %s "${fake[$1$2]}"; }
 say() { :; }
 kill_cut_sessions() { :; }
+catch_up() { [[ -z ${is_behind-} ]]; }
+has_local_readers() { [[ -n ${readers-} ]]; }
+kill_local_readers() { printf 'kills '; }
+is_in_primary_component() { [[ -z ${is_cut_off-} ]]; }
 close_writer_sessions() { printf 'closes '; }
 poll() { record_writer_port_use 10.0.0.5 "$1; scur=$2/9; qcur=0"; record_check 10.0.0.5 /writer "$3"; }
 turn() {
@@ -129,6 +134,19 @@ _RULES = {
         "fake[young/reserved]=409; turn 0; turn 99; fake[young/reserved]=202; turn 99",
         "reserved reserved writer",
     ),
+    "6: it has a backlog": (
+        "is_behind=yes; turn 0; turn 99; is_behind=; turn 99",
+        "reserved reserved writer",
+    ),
+    "the local readers end": (
+        f"readers=yes; {_YIELDS}; poll NOLB 0 404; turn 1; readers=; turn 2",
+        "reserved closes reserved free",
+    ),
+    "a local reader stays in its transaction": (
+        f"readers=yes; {_YIELDS}; poll NOLB 0 404; turn 5; turn 11; turn 12",
+        "reserved closes reserved kills free kills free",
+    ),
+    "local readers get no time without quorum": (f"readers=yes is_cut_off=yes; {_YIELDS}", "kills reserved"),
     "the sessions end": (
         f"{_YIELDS}; poll UP 0 404; turn 1; poll NOLB 10 404; turn 2; poll NOLB 0 404; turn 3",
         "reserved closes reserved reserved free",
@@ -208,3 +226,25 @@ def test_unread_notifications_do_not_pile_up(shell: Shell) -> None:
         'while read -r -t 0 -u "$held"; do read -r -u "$held"; echo news; done'
     )
     assert output == "news"
+
+
+@pytest.mark.parametrize(
+    ("client", "my_cnf", "outcome"),
+    [
+        ("echo waiting; echo current", "", "SET GLOBAL wsrep_sync_wait = 0\nwriter"),
+        ("echo waiting; echo current", "wsrep-sync-wait = 7", "writer"),
+        ("echo waiting; echo current", "# wsrep_sync_wait = 7", "SET GLOBAL wsrep_sync_wait = 0\nwriter"),
+        ("echo waiting; return 124", "", "waits"),
+        ("return 124", "", "waits"),
+        ("echo waiting; return 1", "", "waits"),
+        ("return 1", "", "writer"),
+    ],
+    ids=["current", "the user's value", "a comment", "behind", "frozen", "no quorum", "login refused"],
+)
+def test_only_a_member_that_has_caught_up_reads_without_waiting(
+    shell: Shell, tmp_path: Path, client: str, my_cnf: str, outcome: str
+) -> None:
+    (tmp_path / "conf.d").mkdir()
+    (tmp_path / "conf.d" / "50-user.cnf").write_text(f"[mysqld]\n{my_cnf}\n")
+    fakes = f'as_supervisor() {{ {client}; }}; as_administrator() {{ echo "$1"; }}'
+    assert shell.run(f"{fakes}; catch_up && echo writer || echo waits", config_dir=str(tmp_path)) == outcome
