@@ -26,10 +26,6 @@ config:
       - name: demo
         grants:
           - on: demo.*
-            # With ALL, an account can gain root's privileges: docs/explanation/security.md
-            privileges:
-              [SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP, INDEX, REFERENCES, LOCK TABLES,
-               CREATE TEMPORARY TABLES, SHOW VIEW, CREATE ROUTINE, ALTER ROUTINE, EXECUTE]
   galera-swarm:etcd:
     enabled: true
   galera-swarm:consul:

@@ -102,3 +102,8 @@ def misplaced(privilege: str, on: str) -> str | None:
     if privilege in _DATABASE and not on.endswith(".*"):
         return f"is a privilege of a whole database: grant it on {on.split('.')[0]}.*"
     return None
+
+
+def of_application(on: str) -> tuple[str, ...]:
+    """Return the privileges of a grant that names none: those of OF_APPLICATION that apply to its object."""
+    return tuple(privilege for privilege in OF_APPLICATION if not misplaced(privilege, on))

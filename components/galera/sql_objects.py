@@ -90,6 +90,6 @@ class SqlObjects(pulumi.ComponentResource):
 
 def _grants(user: UserConfig) -> list[Grant]:
     return [
-        {"on": grant.on, "privileges": [*grant.privileges, *["GRANT OPTION"] * grant.grant_option]}
+        {"on": grant.on, "privileges": [*grant.effective_privileges, *["GRANT OPTION"] * grant.grant_option]}
         for grant in user.grants
     ]

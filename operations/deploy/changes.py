@@ -134,15 +134,18 @@ def _undone(step: Mapping[str, Any]) -> str:
 
     The grants are also compared, because release 0.5.0's refresh recorded extra grants without `to_reset`.
     """
-    from providers.galera.grants import beyond, declared  # the providers are slow to load
+    from providers.galera.grants import ALL, as_declared, beyond, declared  # the providers are slow to load
     from providers.galera.user_provider import OWN_USERS
 
     marks = [*((step.get("oldState") or {}).get("outputs") or {}).get("to_reset", ())]
     old, new = (_inputs(variant).get("grants") or [] for variant in ({**step, "newState": None}, step))
+    narrowed: list[str] = []
     with suppress(TypeError, ValueError):  # the preview has a placeholder for a secret or unknown value
-        if _inputs(step).get("user") not in OWN_USERS and beyond(declared(old), declared(new)):
+        if _inputs(step).get("user") not in OWN_USERS and (lost := beyond(declared(old), declared(new))):
             marks.append("grants")
-    return resets({"outputs": {"to_reset": dict.fromkeys(marks)}})
+            narrowed = [grant["on"] for grant in as_declared(lost) if ALL in grant["privileges"]]
+    detail = f"; it no longer has ALL on {', '.join(narrowed)}" if narrowed else ""
+    return resets({"outputs": {"to_reset": dict.fromkeys(marks)}}) + detail
 
 
 def _by_resource(steps: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:

@@ -21,7 +21,7 @@ _FORMER_MARK = "GRANT `galera_swarm_writer` "
 _ON = re.compile(r"(?P<database>\*|[^.`*]+)\.(?P<table>\*|[^.`*]+)")
 _PRIVILEGE = re.compile(r"[A-Z_]+( [A-Z_]+)*")
 _SHOWN = re.compile(r"GRANT (?P<privileges>.+) ON (?P<on>\S+\.\S+) TO (?P<rest>.*)")
-_ALL, _OPTION = "ALL PRIVILEGES", "GRANT OPTION"
+ALL, _OPTION = "ALL PRIVILEGES", "GRANT OPTION"
 #: MariaDB accepts the first name, and shows the second.
 _SYNONYMS = frozenset({"REPLICATION CLIENT", "BINLOG MONITOR"})
 #: MySQL 8 lists these instead of ALL PRIVILEGES on *.*. Its dynamic privileges, such as BACKUP_ADMIN, follow
@@ -86,7 +86,7 @@ def beyond(grants: Grants, others: Grants) -> Grants:
         held = others.get(on, frozenset())
         if held & _SYNONYMS:
             held |= _SYNONYMS
-        if rest := (privileges & {_OPTION} if _ALL in held else privileges) - held:
+        if rest := (privileges & {_OPTION} if ALL in held else privileges) - held:
             found[on] = rest
     return found
 
@@ -118,6 +118,20 @@ def as_declared(grants: Grants) -> list[dict[str, Any]]:
     return [{"privileges": sorted(grants[on]), "on": _plain(on)} for on in sorted(grants)]
 
 
+def scopes_of(database: str, table: str) -> list[str]:
+    """Return the objects of grants that cover a table, the narrowest first."""
+    return [
+        f"{identifier(database)}.{identifier(table)}",
+        f"{_pattern(database)}.*",
+        f"{identifier(database)}.*",
+        "*.*",
+    ]
+
+
+def _pattern(database: str) -> str:
+    return identifier(re.sub(r"([_%])", r"\\\1", database))
+
+
 def _grant_object(on: str) -> str:
     """Quote the object of a grant. A database name is a pattern there, so its wildcards are escaped."""
     match = _ON.fullmatch(on)
@@ -125,7 +139,7 @@ def _grant_object(on: str) -> str:
         raise ValueError(on)
     database, table = match["database"], match["table"]
     if table == "*" and database != "*":
-        database = re.sub(r"([_%])", r"\\\1", database)
+        return f"{_pattern(database)}.*"
     return ".".join(part if part == "*" else identifier(part) for part in (database, table))
 
 
@@ -135,14 +149,14 @@ def _plain(on: str) -> str:
 
 def _privilege(text: str) -> str:
     word = " ".join(text.upper().split())
-    return _ALL if word == "ALL" else word
+    return ALL if word == "ALL" else word
 
 
 def _collapse_all(privileges: frozenset[str]) -> frozenset[str]:
-    return _normalised(privileges | {_ALL}) if privileges >= _ALL_OF_MYSQL else privileges
+    return _normalised(privileges | {ALL}) if privileges >= _ALL_OF_MYSQL else privileges
 
 
 def _normalised(privileges: frozenset[str]) -> frozenset[str]:
-    if _ALL in privileges:
-        return frozenset({_ALL}) | (privileges & {"GRANT OPTION"})
+    if ALL in privileges:
+        return frozenset({ALL}) | (privileges & {"GRANT OPTION"})
     return privileges - {"USAGE"}

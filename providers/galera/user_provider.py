@@ -36,6 +36,7 @@ from providers.galera.accounts import (
 from providers.galera.errors import GaleraError
 from providers.galera.grants import (
     DEMOTED,
+    Grants,
     as_declared,
     beyond,
     declared,
@@ -45,6 +46,7 @@ from providers.galera.grants import (
     revoking,
     shown,
 )
+from providers.galera.narrowing import keep_objects_working, spelled_out, to_spell_out
 from providers.galera.sql import any_member, execute, rows
 from providers.ssh import SshError, SshInputs
 from providers.stateless import StatelessProvider, gone, holds_unknown, whole, without_provider
@@ -160,7 +162,12 @@ class DatabaseUserProvider(StatelessProvider):
                 if stored is None or is_password(str(props["password"]), stored):
                     print(f"warning: {user} is left as it is: a plugin {POLICY_ADVICE}", file=sys.stderr)
                     return
-            if is_incomplete or stored_password(connection, user, host) is None:
+            exists = stored_password(connection, user, host) is not None
+            wanted = declared(props.get("grants") or ())
+            has = _grants(connection, user, host) if exists else {}
+            revoked = beyond(has if "grants" in resets else declared(olds.get("grants") or ()), wanted)
+            keep_objects_working(connection, f"{user}@{host}", has, revoked, wanted)
+            if is_incomplete or not exists:
                 create_if_missing(connection, user, host, passwords, _restricting({}, props))
             if "password" in resets or passwords != (olds["password"], _previous(olds)):
                 set_password(connection, user, host, *passwords)
@@ -168,20 +175,7 @@ class DatabaseUserProvider(StatelessProvider):
                 rows(connection, f"ALTER USER %s@%s {clauses}", user, host)
             if user in OWN_USERS:
                 rows(connection, "ALTER USER %s@%s PASSWORD EXPIRE NEVER", user, host)
-
-            def run(statements: Sequence[str]) -> None:
-                for statement in statements:
-                    rows(connection, statement.replace("%", "%%") + "%s@%s", user, host)
-
-            wanted, has = declared(props.get("grants") or ()), _grants(connection, user, host)
-            before = has if "grants" in resets else declared(olds.get("grants") or ())
-            revoked = beyond(before, wanted)
-            run(revoking(revoked, has))
-            if revoked.get("*.*", frozenset()) & {"ALL PRIVILEGES", "READ_ONLY ADMIN"}:
-                mark = {DEMOTED: frozenset({"SHOW VIEW"})}
-                run(revoking(mark, shown(_grant_lines(connection, user, host))))
-            # The member that lacks a privilege need not be the member that is asked here.
-            run(granting(wanted if is_incomplete else beyond(wanted, _grants(connection, user, host))))
+            _set_grants(connection, user, host, revoked, wanted, is_incomplete=is_incomplete)
 
         execute(props, f"user {user}", apply)
 
@@ -192,6 +186,24 @@ class DatabaseUser(Resource, module="galera", name="DatabaseUser"):
     def __init__(self, name: str, args: DatabaseUserArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         secrets = ["root_password", "password", *["previous_password"] * (args.previous_password is not None)]
         super().__init__(DatabaseUserProvider(), name, props_of(args, DatabaseUser, *secrets), opts)
+
+
+def _set_grants(
+    connection: "SqlConnection", user: str, host: str, revoked: Grants, wanted: Grants, *, is_incomplete: bool
+) -> None:
+    def run(statements: Sequence[str]) -> None:
+        for statement in statements:
+            rows(connection, statement.replace("%", "%%") + "%s@%s", user, host)
+
+    has = _grants(connection, user, host)
+    run(revoking(to_spell_out(has, revoked, wanted), has))
+    has = _grants(connection, user, host)
+    run(revoking(spelled_out(has, revoked, wanted), has))
+    if revoked.get("*.*", frozenset()) & {"ALL PRIVILEGES", "READ_ONLY ADMIN"}:
+        mark = {DEMOTED: frozenset({"SHOW VIEW"})}
+        run(revoking(mark, shown(_grant_lines(connection, user, host))))
+    # The member that lacks a privilege need not be the member that is asked here.
+    run(granting(wanted if is_incomplete else beyond(wanted, _grants(connection, user, host))))
 
 
 def _is_incomplete(props: Mapping[str, Any]) -> bool:

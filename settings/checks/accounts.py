@@ -120,6 +120,10 @@ def granted(context: Context) -> Iterator[Problem]:
             elif grant.on and grant.on in seen:
                 text = "appears in two grants; put the privileges into one list"
                 yield Problem(key=f"{key}.on", value=show(grant.on), text=text)
+            elif grant.on == "*.*" and not grant.privileges:
+                # The default would reach the grant tables, yet break administrators and standbys.
+                text = "has no default on *.*; list them, or write [ALL] for an administrator or a standby"
+                yield Problem(key=f"{key}.privileges", text=text)
             seen.add(grant.on)
             yield from privileges(key, grant, context.config.database)
 
@@ -139,9 +143,7 @@ def _escalating(key: str, grant: Grant) -> Iterator[Problem]:
         return  # an administrator has nothing to gain
     risk = "lets the account exceed its privileges on Galera (docs/explanation/security.md#ordinary-accounts)"
     if risky := [privilege for privilege in grants.ESCALATING if has_all or privilege in given]:
-        usual = [
-            privilege for privilege in grants.OF_APPLICATION if not grants.misplaced(privilege, grant.on)
-        ]
+        usual = grants.of_application(grant.on)
         fix = f"write [{', '.join(usual)}]" if has_all else f"remove {', '.join(risky)}"
         text = f"{risk}; unless you trust it like root, {fix}"
         yield Problem(key=f"{key}.privileges", value=show(grant.privileges), text=text, severity="warning")

@@ -5,6 +5,7 @@ from typing import Annotated, Literal
 from pydantic import AfterValidator, Field, SecretStr
 
 from settings import flavors
+from settings.grants import of_application
 from settings.model.replication import ReplicationSource
 from settings.model.section import Section
 from settings.pasted_text import as_written
@@ -37,11 +38,17 @@ class Grant(Section):
     on: Annotated[str, Field(json_schema_extra={"required": True})] = ""
     """Scope: `*.*`, `shop.*` or `shop.orders`."""
 
-    privileges: Annotated[tuple[str, ...], Field(min_length=1)] = ("ALL",)
-    """SQL privileges, such as `[SELECT, INSERT]`."""
+    privileges: Annotated[tuple[str, ...], Field(min_length=1)] = ()
+    """SQL privileges, such as `[SELECT, INSERT]` or `[ALL]`. By default those to read and write data, and to
+    manage tables and routines, but not to create views, triggers or events. Required on `*.*`."""
 
     grant_option: bool = False
     """Add `WITH GRANT OPTION`."""
+
+    @property
+    def effective_privileges(self) -> tuple[str, ...]:
+        """The privileges, chosen or by default."""
+        return self.privileges or of_application(self.on)
 
 
 class DatabaseUser(Section):

@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
 WRITER, READER = LoadBalancer().writer_port, LoadBalancer().reader_port
 PASSWORD = "the-word-of-both"
-ACCOUNT = {"name": "standby", "password": PASSWORD, "grants": [{"on": "*.*"}]}
+ACCOUNT = {"name": "standby", "password": PASSWORD, "grants": [{"on": "*.*", "privileges": ["ALL"]}]}
 
 
 @pytest.fixture(scope="module")

@@ -1,4 +1,4 @@
-"""Privileges with which an account can exceed them: the warning, the templates and WordPress's default."""
+"""Privileges with which an account can exceed them: the warning, the default and that of WordPress."""
 
 import re
 from pathlib import Path
@@ -15,13 +15,14 @@ GRANT = "database.users[0].grants[0]"
 @pytest.mark.parametrize(
     ("grant", "fix"),
     [
-        ({}, "write [SELECT, INSERT"),
+        ({}, ""),
+        ({"privileges": ["ALL"]}, "write [SELECT, INSERT"),
         ({"on": "shop.orders", "privileges": ["all privileges"]}, "REFERENCES, SHOW VIEW]"),
         ({"privileges": ["SELECT", "create  view"]}, "remove CREATE VIEW"),
         ({"on": "*.*", "privileges": ["EVENT", "TRIGGER"]}, "remove TRIGGER, EVENT"),
         ({"privileges": ["SELECT"], "grantOption": True}, "remove the key"),
         ({"privileges": list(grants.OF_APPLICATION)}, ""),
-        ({"on": "*.*", "grantOption": True}, ""),
+        ({"on": "*.*", "privileges": ["ALL"], "grantOption": True}, ""),
     ],
 )
 def test_a_risky_grant_gets_a_warning_with_its_fix(grant: dict[str, Any], fix: str) -> None:
@@ -30,11 +31,28 @@ def test_a_risky_grant_gets_a_warning_with_its_fix(grant: dict[str, Any], fix: s
 
 
 @pytest.mark.parametrize(
-    "name", ["Pulumi.dev.yaml", "Pulumi.dev-full.yaml", "Pulumi.prod.yaml.example", "docs/how-to/connect.md"]
+    ("on", "lacking"),
+    [
+        ("shop.*", set()),
+        (
+            "shop.orders",
+            {"LOCK TABLES", "CREATE TEMPORARY TABLES", "CREATE ROUTINE", "ALTER ROUTINE", "EXECUTE"},
+        ),
+    ],
 )
-def test_the_examples_have_the_tested_list(name: str) -> None:
-    listed = re.findall(r"privileges:\s+\[([^]]*)", (Path(__file__).parents[3] / name).read_text())
-    assert tuple(privilege.strip() for privilege in listed[0].split(",")) == grants.OF_APPLICATION
+def test_a_grant_without_privileges_has_those_of_an_application(on: str, lacking: set[str]) -> None:
+    (grant,) = sound(spoil({GRANT: {"on": on}})).database.users[0].grants
+    assert set(grant.effective_privileges) == set(grants.OF_APPLICATION) - lacking
+
+
+def test_the_manual_has_the_default_list() -> None:
+    listed = re.findall(
+        r"privileges:\s+\[([^]]*)", (Path(__file__).parents[3] / "docs/how-to/connect.md").read_text()
+    )
+    assert tuple(privilege.strip() for privilege in listed[-1].split(",")) == (
+        *grants.OF_APPLICATION,
+        "TRIGGER",
+    )
 
 
 def account(privilege: str, name: str = "wordpress-sql-wordpress-any") -> dict[str, Any]:

@@ -223,7 +223,10 @@ ACCEPTED: list[tuple[str, dict[str, Any]]] = [
     ),
     ("domain of a directory", {"host.searchDomains": ["AD_Prod.Example.COM", "_tcp.example.com"]}),
     ("one absent", {"database.absent": ["galera-2"]}),
-    ("grant option", {"database.users[0].grants[0]": {"on": "*.*", "grantOption": True}}),
+    (
+        "grant option",
+        {"database.users[0].grants[0]": {"on": "*.*", "privileges": ["ALL"], "grantOption": True}},
+    ),
     ("lower-case privilege", {"database.users[0].grants[0].privileges": ["select", "show  view"]}),
     ("everything", {"database.users[0].grants[0]": {"on": "*.*", "privileges": ["ALL PRIVILEGES"]}}),
     ("pattern of databases", {"database.users[0].grants[0].on": "shop%.*"}),

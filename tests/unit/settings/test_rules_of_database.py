@@ -155,6 +155,12 @@ REFUSED: Refused = [
         "shop.*",
     ),
     (
+        "the whole server without privileges",
+        {"database.users[0].grants[0]": {"on": "*.*"}},
+        "database.users[0].grants[0].privileges",
+        "write [ALL]",
+    ),
+    (
         "grant of nothing",
         {"database.users[0].grants[0].privileges": []},
         "database.users[0].grants[0].privileges",

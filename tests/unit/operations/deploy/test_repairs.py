@@ -185,8 +185,11 @@ def test_a_change_by_hand_counts_while_it_differs_from_the_state(state, change, 
     assert len(plan.repairs) == repairs
 
 
-@pytest.mark.parametrize(("recorded", "is_named"), [(["SELECT", "DROP"], True), (["SELECT"], False)])
-def test_a_revocation_without_a_mark_is_named(recorded, is_named) -> None:
+@pytest.mark.parametrize(
+    ("recorded", "detail"),
+    [(["SELECT", "DROP"], ""), (["ALL"], "; it no longer has ALL on a.*"), (["SELECT"], None)],
+)
+def test_a_revocation_without_a_mark_is_named(recorded, detail) -> None:
     old, new = (
         {
             "custom": True,
@@ -195,7 +198,7 @@ def test_a_revocation_without_a_mark_is_named(recorded, is_named) -> None:
         for privileges in (recorded, ["SELECT", "INSERT"])
     )
     found = losses({"steps": [RESET | {"oldState": old, "newState": new}]})
-    assert found == ["user app@%: its undeclared privileges are revoked"] * is_named
+    assert found == [f"user app@%: its undeclared privileges are revoked{detail}"] * (detail is not None)
 
 
 def test_a_refused_run_names_the_repairs_that_came_first(monkeypatch, tmp_path, capsys) -> None:

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from providers.galera import accounts, database_provider, root_account, sql, user_provider
+from providers.galera import accounts, database_provider, narrowing, root_account, sql, user_provider
 from providers.galera.errors import GaleraError
 from providers.galera.sql import SqlBusyError, SqlDeniedError
 
@@ -23,6 +23,8 @@ class FakeMaria:
     roots: dict[str, str] = field(default_factory=dict)
     of_members: set[str] | None = None
     """The privileges of the account `mysql`; None if it does not exist."""
+    objects: dict[str, list[tuple[str, str, str, str]]] = field(default_factory=dict)
+    """The definer, database, name and table of each "view", "trigger" and "event"."""
     log: list[str] = field(default_factory=list)
     is_up: bool = True
     is_busy: bool = False
@@ -98,6 +100,8 @@ def _change(maria: FakeMaria, found: re.Match[str], values: tuple[Any, ...]) -> 
     elif "ALL PRIVILEGES" in privileges:
         has &= {"GRANT OPTION"}
     else:
+        if "ALL PRIVILEGES" in has and privileges != {"GRANT OPTION"}:
+            has ^= {"ALL PRIVILEGES", "SELECT", "INSERT", "DROP", "CREATE VIEW", "TRIGGER"}
         has -= privileges
 
 
@@ -186,6 +190,10 @@ _STATEMENTS: list[tuple[str, Any]] = [
     (r"(?P<verb>GRANT|REVOKE) (?P<privileges>.+) ON (?P<on>\S+) (TO|FROM) %s@%s", _change),
     (r"CREATE USER IF NOT EXISTS mysql@localhost IDENTIFIED VIA unix_socket", _make_members_own),
     (r"GRANT (?P<privileges>.+) ON (?P<on>\S+) TO mysql@localhost", _grant_members_own),
+    (
+        r"SELECT definer, .* FROM information_schema.(?P<kind>\w+)s",
+        lambda maria, found, _values: maria.objects.get(found["kind"]),
+    ),
     (r"SHOW GRANTS FOR %s@%s", _show),
     (
         r"SELECT authentication_string .*",
@@ -198,7 +206,7 @@ def installed(monkeypatch: pytest.MonkeyPatch) -> FakeMaria:
     """Return the cluster that the providers of databases and users reach."""
     maria = FakeMaria()
     monkeypatch.setattr("providers.patience.time.sleep", lambda _seconds: None)
-    for module in (accounts, database_provider, root_account, user_provider):
+    for module in (accounts, database_provider, narrowing, root_account, user_provider):
         monkeypatch.setattr(module, "rows", maria.rows)
     for module in (sql, database_provider, user_provider):
         monkeypatch.setattr(module, "any_member", maria.any_member)
