@@ -27,7 +27,7 @@ class Uploads(Section):
     nfs_path: str = ""
     """With `nfs`: the export, writable by user 33 (`www-data`)."""
 
-    nfs_options: str = "nfsvers=4,soft,timeo=100"
+    nfs_options: str = "nfsvers=4,hard"
     """With `nfs`: options of the mount."""
 
     s3_bucket: str = ""

@@ -161,7 +161,7 @@ def test_with_nfs_all_replicas_are_one_service_with_the_mount(stacks: Stacks) ->
         "driverName": "local",
         "driverOptions": {
             "type": "nfs",
-            "o": "addr=10.1.2.3,rw,nfsvers=4,soft,timeo=100",
+            "o": "addr=10.1.2.3,rw,nfsvers=4,hard",
             "device": ":/export/uploads",
         },
     }
