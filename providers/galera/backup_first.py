@@ -1,4 +1,4 @@
-"""Ensures a recent backup before an upgrade to a newer release series, which cannot be undone.
+"""Ensures a recent backup before an upgrade to a newer release, which cannot be undone.
 
 `TriedConfiguration` calls it during `up`, before any member restarts. The members' backup agents take the
 backup; their command `ask turn` names the member to back up. A stack without agents is upgraded without one.
@@ -12,6 +12,7 @@ from providers.backup_agent import NO_AGENT, ask_agent
 from providers.galera.errors import GaleraError
 from providers.galera.upgrade_path import UNTOUCHED, MemberRun, Release
 from providers.patience import DATA_SECONDS, NotYet, Patience
+from providers.release_numbers import numbers_in
 from providers.ssh import Completed, SshError, Target, connect
 
 #: How long a backup counts as recent: the interval of a daily schedule.
@@ -33,8 +34,8 @@ def ensure_backup(
     has_agents: whether the stack declares agents, even if none is running.
     An upgrade that has already begun is not held up.
     """
-    series = {run.release.line for run in runs if run.release}
-    if not series or max(series) >= to.line:
+    running = [run.release for run in runs if run.release]
+    if not running or max(numbers_in(release.server) for release in running) >= numbers_in(to.server):
         return
     health = _first_answer(members, "ask health")
     if health is None and has_agents:

@@ -1,4 +1,4 @@
-"""An upgrade to a newer release series needs a recent backup, or takes one."""
+"""An upgrade to a newer release needs a recent backup, or takes one."""
 
 import time
 from pathlib import Path
@@ -64,12 +64,20 @@ def test_the_member_whose_turn_it_is_is_backed_up_and_waited_for(network: FakeNe
 
 @pytest.mark.parametrize(
     ("to", "running"),
-    [("10.11.19", ()), ("11.4.9", ("10.11.14", "11.4.9", "10.11.14"))],
-    ids=["the same line", "an upgrade that has begun"],
+    [
+        ("10.11.14-MariaDB", ()),
+        ("11.4.9", ("10.11.14", "11.4.9", "10.11.14")),
+        ("10.11.19", ("10.11.14", "10.11.19", "10.11.14")),
+    ],
+    ids=["the same release", "an upgrade that has begun", "a minor one that has begun"],
 )
 def test_no_agent_is_contacted(network: FakeNetwork, to: str, running: tuple[str, ...]) -> None:
     assert not any(upgraded(network, to, *running))
     assert not any(server.commands for server in network.servers)
+
+
+def test_a_minor_upgrade_takes_a_backup_too(network: FakeNetwork) -> None:
+    assert upgraded(network, "10.11.19-MariaDB") == [False, False, True]
 
 
 def test_a_fresh_backup_is_enough(network: FakeNetwork) -> None:
