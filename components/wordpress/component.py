@@ -139,10 +139,13 @@ class WordPressSite(pulumi.ComponentResource):
         """Return the uploads volume. Docker keeps a volume's first options, so other options need another
         name.
 
-        A deployed volume keeps its name. Releases up to 0.5.0 gave an NFS volume the plain name too.
+        A deployed volume keeps its name. Releases up to 0.5.0 gave an NFS volume the plain name too. That
+        volume stays on the servers, so all later ones of such a stack are marked as new.
         """
         name, deployed = f"{self._name}-uploads", self._args.volumes
-        if options or name in deployed:
+        if deployed.get(name) or any(former.startswith(f"{name}-new") for former in deployed):
+            name += "-new"
+        if options:
             name += f"-{hashlib.sha256(json.dumps(options, sort_keys=True).encode()).hexdigest()[:8]}"
         name = next(
             (former for former, former_options in deployed.items() if former_options == options), name

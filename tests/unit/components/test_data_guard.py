@@ -227,6 +227,10 @@ def test_a_released_nfs_volume_keeps_its_name_and_is_never_taken_for_a_local_one
     local, _ = changed(stacks, old, VOLUME | {"wordpress.uploads.startEmpty": True})
     assert mounted(local, "wordpress-files") != ["wordpress-uploads"]
     assert restarted(changed(stacks, local, VOLUME)[0]) == []
+    tuned, asked = changed(stacks, old, NFS | {"wordpress.uploads.nfsOptions": "nfsvers=3"})
+    assert not asked
+    later, _ = changed(stacks, tuned, VOLUME | {"wordpress.uploads.startEmpty": True})
+    assert "wordpress-uploads" not in {*mounted(tuned, "wordpress"), *mounted(later, "wordpress-files")}
 
 
 def test_only_a_size_that_no_node_has_used_can_be_reverted(
