@@ -1,4 +1,7 @@
-"""Before `galera-swarm docker stack deploy`, warns of what a Compose file does differently on this swarm."""
+"""Before `galera-swarm docker stack deploy`, warns of what a Compose file does differently on this swarm.
+
+It refuses a file with which a service could lose its data.
+"""
 
 import os
 import re
@@ -47,20 +50,43 @@ class Swarm:
     has_ipvs: bool
 
 
-def warn_of_compose_files(
+def check_compose_files(
     words: Sequence[str],
     environment: Mapping[str, str],
     stack: DeployedStack,
     manager: Host,
     servers: list[str],
 ) -> None:
-    """Print the warnings for the arguments of `docker stack deploy`. This never stops the deployment."""
+    """Print the warnings for the arguments of `docker stack deploy`.
+
+    Raises OperationError if a service could move to an empty volume.
+    """
+    compose: dict[str, Any] = {}
     try:
         compose, remarks = _parsed(compose_files(words), environment)
         for text in warnings(compose, remarks, _survey(stack, manager, servers)):
             print(f"warning: {printable(text)}", file=sys.stderr)
     except (OperationError, SshError, subprocess.TimeoutExpired) as exc:
         print(f"note: the Compose file was not checked for this stack: {exc}", file=sys.stderr)
+    _refuse_unplaced_volumes(compose, servers)
+
+
+def _refuse_unplaced_volumes(compose: Mapping[str, Any], servers: Sequence[str]) -> None:
+    """Raise OperationError if the swarm may move a service away from a named volume."""
+    unplaced = [
+        f"the volume {volume} of service {name}"
+        for name, service in (compose.get("services") or {}).items()
+        if _place(service) is None
+        for volume in _local_volumes(service, compose.get("volumes") or {})
+    ]
+    if unplaced:
+        message = (
+            f"nothing was deployed, because {' and '.join(unplaced)} would be empty whenever the swarm moves"
+            f" the service. {_pinning_advice(servers)}. If the service already runs, name the server that"
+            " `galera-swarm docker service ps SERVICE` shows. If the data may be lost, give the volume no"
+            " name."
+        )
+        raise OperationError(printable(message))
 
 
 def compose_files(words: Sequence[str]) -> list[str]:
@@ -129,7 +155,6 @@ def warnings(compose: Mapping[str, Any], remarks: str, swarm: Swarm) -> Iterator
     wanted_addresses = {port: address for address, port in _IGNORED_ADDRESS.findall(remarks)}
     for name, service in (compose.get("services") or {}).items():
         for text in (
-            *_unplaced_volumes(service, compose.get("volumes") or {}, swarm),
             *_taken_names(name, service, compose.get("networks") or {}, swarm),
             *_misleading_ports(service, wanted_addresses, swarm),
             *_needs_of_ipvs(service, swarm),
@@ -154,20 +179,11 @@ def _place(service: Mapping[str, Any]) -> frozenset[str] | None:
     return pinning if pinning or deploy.get("mode") == "global" else None
 
 
-def _pinning_advice(swarm: Swarm) -> str:
+def _pinning_advice(servers: Sequence[str]) -> str:
     return (
         "Give every service that uses it the same entry in deploy.placement.constraints:"
-        f" node.labels.{SERVER_LABEL}=={swarm.servers[0]}"
+        f" node.labels.{SERVER_LABEL}=={servers[0]}"
     )
-
-
-def _unplaced_volumes(service: Mapping[str, Any], volumes: Mapping[str, Any], swarm: Swarm) -> Iterator[str]:
-    if len(swarm.servers) > 1 and _place(service) is None:
-        for volume in _local_volumes(service, volumes):
-            yield (
-                f"each server has its own volume {volume}, so the service finds it empty when it runs on"
-                f" another server. {_pinning_advice(swarm)}"
-            )
 
 
 def _split_volumes(compose: Mapping[str, Any], swarm: Swarm) -> Iterator[str]:
@@ -180,7 +196,7 @@ def _split_volumes(compose: Mapping[str, Any], swarm: Swarm) -> Iterator[str]:
         if len(swarm.servers) > 1 and len({*places.values()}) > 1:
             yield (
                 f"volume {volume}: the services {', '.join(places)} are placed differently, and share its"
-                f" files only on the same server. {_pinning_advice(swarm)}"
+                f" files only on the same server. {_pinning_advice(swarm.servers)}"
             )
 
 

@@ -20,7 +20,7 @@ from client.outputs import Outputs
 from client.stack import DeployedStack
 from operations.errors import OperationError
 from operations.shell.compose_secrets import create_missing, secrets_of
-from operations.shell.compose_warnings import warn_of_compose_files
+from operations.shell.compose_warnings import check_compose_files
 from providers.ssh import SshError
 
 #: These would take the client to another daemon, or make it speak TLS to the socket.
@@ -44,7 +44,7 @@ def run_docker(stack: DeployedStack, words: Sequence[str]) -> int:
     environment |= {secret.variable: secret.name for secret in secrets}
     with _manager(outputs) as manager:
         if not _DEPLOYING.isdisjoint(pairwise(words)):
-            warn_of_compose_files(words, environment, stack, manager, [*hosts(outputs)])
+            check_compose_files(words, environment, stack, manager, [*hosts(outputs)])
             create_missing(manager, secrets)
         environment = _api_version(manager) | environment
         with manager.openssh("docker system dial-stdio") as relay:

@@ -79,7 +79,7 @@ WARNINGS = {
     "planned_work.planned_work": "a missing silence only lets alerts through",
     "recover._apply": "PartlyDoneError follows, or the user's own stack file is newer than the copy",
     "sql._warn_of_variables": "the statements have run as written",
-    "compose_warnings.warn_of_compose_files": "a caution before Docker deploys the file unchanged",
+    "compose_warnings.check_compose_files": "a caution before Docker deploys the file unchanged",
     "store._warn": "at least one server has the state's copy, and the next `up` stores it again",
 }
 

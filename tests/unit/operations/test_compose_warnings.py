@@ -1,6 +1,7 @@
 """The warnings before `docker stack deploy`, from files in the form that `docker stack config` prints."""
 
 import os
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -10,8 +11,9 @@ import pytest
 import yaml
 
 from client.declared import Declared
+from operations.errors import OperationError
 from operations.shell import compose_warnings
-from operations.shell.compose_warnings import Swarm, compose_files, warn_of_compose_files, warnings
+from operations.shell.compose_warnings import Swarm, check_compose_files, compose_files, warnings
 
 SWARM = Swarm(
     servers=["db-1", "db-2"], names=frozenset({"load-balancer"}), public_ports=frozenset({443}), has_ipvs=True
@@ -33,15 +35,6 @@ def warned(service: str, name: str = "app", remarks: str = "", **facts: Any) -> 
 @pytest.mark.parametrize(
     ("service", "more", "expected"),
     [
-        (VOLUME, {}, ["node.labels.galera-swarm.server==db-1"]),
-        (VOLUME, {"servers": ["db-1"]}, []),
-        (f"{VOLUME}, deploy: {{mode: global}}", {}, []),
-        (f"{VOLUME}, deploy: {{placement: {{constraints: [node.hostname == db-2]}}}}", {}, []),
-        (f"{VOLUME}, deploy: {{placement: {{constraints: [node.labels.a!=b]}}}}", {}, ["own volume site"]),
-        (f"{VOLUME}, deploy: {{placement: {{constraints: [node.role==manager]}}}}", {}, ["own volume site"]),
-        (VOLUME.replace("site", "nfs"), {}, []),
-        (VOLUME.replace("site", "plugin"), {}, []),
-        ("volumes: [{type: volume, target: /a}, {type: bind, source: /b, target: /b}]", {}, []),
         ("networks: {galera: null}", {"name": "Load-Balancer"}, ["also called load-balancer"]),
         ("networks: {galera: {aliases: [load-balancer]}}", {}, ["also called load-balancer"]),
         ("networks: {own: null}", {"name": "load-balancer"}, []),
@@ -118,6 +111,40 @@ def test_what_cannot_be_checked_is_reported(
     monkeypatch.setattr(compose_warnings, "read_declared", lambda _: Declared())
     fake_manager = Mock(**{"run.return_value.stdout": survey})
     words = ["stack", "deploy", "-c", file, "shop"]
-    warn_of_compose_files(words, {"PATH": str(tmp_path)}, Mock(), fake_manager, ["db-1"])
+    check_compose_files(words, {"PATH": str(tmp_path)}, Mock(), fake_manager, ["db-1"])
     printed = capsys.readouterr().err
     assert expected in printed if expected else not printed
+
+
+@pytest.mark.parametrize(
+    ("service", "is_refused"),
+    [
+        (VOLUME, True),
+        (f"{VOLUME}, deploy: {{mode: global}}", False),
+        (f"{VOLUME}, deploy: {{placement: {{constraints: [node.hostname == db-2]}}}}", False),
+        (f"{VOLUME}, deploy: {{placement: {{constraints: [node.labels.a!=b]}}}}", True),
+        (f"{VOLUME}, deploy: {{placement: {{constraints: [node.role==manager]}}}}", True),
+        (VOLUME.replace("site", "nfs"), False),
+        (VOLUME.replace("site", "plugin"), False),
+        ("volumes: [{type: volume, target: /a}, {type: bind, source: /b, target: /b}]", False),
+    ],
+)
+@pytest.mark.parametrize("survey", ["ipvs=yes", ""], ids=["surveyed", "no answer"])
+def test_a_service_that_could_move_to_an_empty_volume_is_refused(
+    monkeypatch, tmp_path: Path, service, is_refused, survey
+) -> None:
+    (tmp_path / "docker").write_text('#!/bin/sh\n/bin/cat "${3#*=}"\n')
+    (tmp_path / "docker").chmod(0o755)
+    (tmp_path / "a.yaml").write_text(f"services: {{app: {{{service}}}}}{OBJECTS}")
+    monkeypatch.setenv("GALERA_SWARM_STARTED_IN", str(tmp_path))
+    monkeypatch.setattr(compose_warnings, "read_declared", lambda _: Declared())
+    fake_manager = Mock(**{"run.return_value.stdout": survey})
+    refusal = pytest.raises(OperationError, match=r"volume site of service app .*galera-swarm.server==db-1")
+    with refusal if is_refused else nullcontext():
+        check_compose_files(
+            ["stack", "deploy", "-c", "a.yaml", "shop"],
+            {"PATH": str(tmp_path)},
+            Mock(),
+            fake_manager,
+            ["db-1"],
+        )
