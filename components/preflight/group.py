@@ -230,6 +230,8 @@ class Group:
             yield from rules.unmounted(server, disk_of(settings, name))
             yield from rules.ports(server, [] if server.facts.claim else ports_of(settings.config, name))
             yield from rules.routes(server, settings)
+            if members and settings.database.flavor == "mariadb" and not server.facts.claim:
+                yield from rules.members_account(server)
             if not self._entries[name].private_ip:
                 yield from rules.public_by_default(server, self._ips[name], settings)
             yield from rules.suitability(server, self._ips[name], settings)

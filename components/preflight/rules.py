@@ -255,6 +255,17 @@ def unchanged(server: Contact, record: Mapping[str, Any], disk: DiskPlan) -> Ite
         )
 
 
+def members_account(server: Contact) -> Iterator[Finding]:
+    """Refuse a login account with the ids of MariaDB's image, which could read the data through /proc.
+
+    System accounts often have this uid, but no shell, so the facts do not list them.
+    """
+    for ids, _, name in (line.partition(" ") for line in server.facts.all("host-account")):
+        if ids == "999:999":
+            problem = f"the account {name} has the members' uid and gid ({ids}), and could read their data"
+            yield Finding(server.name, "users", problem, f"give {name} another uid")
+
+
 def shared_users(server: Contact) -> Iterator[Finding]:
     """Warn of users on the server that share a container's uid and gid.
 

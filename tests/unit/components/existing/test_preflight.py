@@ -51,6 +51,7 @@ PROBLEMS: list[tuple[dict[str, Any], dict[str, Any], str]] = [
     (IN_SWARM, {}, "swarm: it is a node of another swarm"),
     ({"claim": json.dumps(CLAIM | {"stack": "prod"})}, {}, "it is in use as db-1 of stack prod"),
     ({"claim": json.dumps(CLAIM), **IN_SWARM}, {}, "that this Pulumi state does not know"),
+    ({"host-account": ["999:999 git"]}, {}, "the account git has the members' uid and gid"),
     ({"engine": "installed"}, {}, "Docker: its daemon does not answer"),
     ({"engine": "snap"}, {}, "is a snap, Podman"),
     (with_docker(ServerVersion="19.03.15"), {}, "19.03.15 is too old"),
@@ -286,6 +287,18 @@ def test_docker_28_behind_an_older_first_server_is_noticed(
 def test_mode_homogeneous_needs_the_real_host_name(servers: FakeServers) -> None:
     found = surveyed({"servers.existing": listed(1), "database.mode": "homogeneous"})
     assert "after the host name, which is somebodys-1" in str(found.problems[0])
+
+
+@pytest.mark.parametrize(
+    "facts",
+    [{"host-process": ["999:999 systemd-coredum"]}, {"host-account": ["999:995 git", "1000:999 ada"]}],
+    ids=["a system account without a shell", "only one of the ids"],
+)
+def test_usual_accounts_with_the_members_uid_are_accepted(
+    servers: FakeServers, facts: dict[str, Any]
+) -> None:
+    servers[FIRST].facts = facts
+    assert not surveyed().problems
 
 
 def test_doctor_warns_of_users_with_the_ids_of_a_container(
