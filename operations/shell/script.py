@@ -1,7 +1,8 @@
 """Splits a script for `galera-swarm sql` into pieces: plain bytes, client commands and LOAD DATA LOCAL.
 
 The client runs in a member's container, where the user's files are not. So `source FILE` is replaced with the
-file's content, and the caller uploads the file of each `LocalLoad`. All other bytes pass unchanged.
+file's content, and the caller uploads the file of each `LocalLoad`. New tables get InnoDB, and a dump loses
+its system database. All other bytes pass unchanged.
 """
 
 import os
@@ -12,6 +13,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 from operations.errors import OperationError
+from services.agent_common.engines import with_innodb
 
 _DEPTH, _BATCH_BYTES = 32, 1 << 16
 _BOM = b"\xef\xbb\xbf"
@@ -27,7 +29,14 @@ _NAMED = re.compile(rb"(?i)(delimiter|source|\\\.|use|exit|quit|status|warnings|
 #: is then left to the client, which knows; a misreading here could change data.
 _ESCAPED_QUOTE = re.compile(rb"(?<!\\)(?>\\\\)*+\\'")
 _MAY_CLOSE = re.compile(_ESCAPED_QUOTE.pattern + rb"[,);]")
+#: Dumps begin by setting this mode, in which a backslash escapes, unless it ends a multibyte character.
+_MODE_OF_DUMPS = re.compile(rb"""(?i)(/\*!\d+ )?SET .{0,40}SQL_MODE ?= ?['"]NO_AUTO_VALUE_ON_ZERO['"]""")
+_MULTIBYTE = re.compile(rb"(?i)(/\*!\d+ )?SET NAMES '?(big5|cp932|gb18030|gbk|sjis)")
+_SECTION = re.compile(rb"-- Current Database: `(.*)`|-- Dump completed")
 _LOAD = re.compile(rb"(?i)LOAD\s")
+_CREATE_TABLE = re.compile(rb"(?i)(/\*!\d+\s+)?CREATE\s+(OR\s+REPLACE\s+)?TABLE\b")
+_CONVERTED = "tables are created with InnoDB, since Galera replicates no other engine"
+_NO_ACCOUNTS = "the dump's database `mysql` is left out: declare its accounts in database.users"
 _LOCAL_FILE = re.compile(
     rb"(?is)LOAD\s+(?:DATA|XML)\s+(?:LOW_PRIORITY\s+|CONCURRENT\s+)?LOCAL\s+INFILE\s*"
     rb"""(?P<literal>(?P<quote>['"])(?P<name>(?:\\.|(?P=quote){2}|(?!(?P=quote))[^\\])*)(?P=quote))"""
@@ -99,18 +108,34 @@ class Script:
         self._set_delimiter(b";")
         self._inside = b""  # the quote or comment that is open
         self._has_begun = False  # whether a statement is under way
-        self._load: list[bytes] | None = None  # the text of a LOAD statement, held back until its end
+        self._held: list[bytes] | None = None  # the text of a LOAD or CREATE TABLE, until its end
+        self._is_load = False
+        self.notes: list[str] = []
+        """What was changed in the script, for the user."""
         self._depth, self._is_sandboxed = 0, False
 
     def pieces(self, lines: Iterable[bytes]) -> Iterator[Piece]:
         """Yield the script's pieces. Raises OperationError, between statements, for an unreadable file."""
         line = b"\n"
         ambiguous, is_followed = _MAY_CLOSE, True
+        is_dump = is_multibyte = is_skipped = False
         for number, line in enumerate(lines):
-            ambiguous = _ESCAPED_QUOTE if b"NO_BACKSLASH_ESCAPES" in line else ambiguous
-            if is_followed and not self._load and b"\\'" in line and ambiguous.search(line):
-                is_followed, self._inside = False, b""
             text = line if number else line.removeprefix(_BOM)
+            if is_followed and not self._has_begun and not self._inside:
+                is_dump |= bool(_MODE_OF_DUMPS.match(text))
+                is_multibyte |= bool(_MULTIBYTE.match(text))
+                if is_dump and (section := _SECTION.match(text)):
+                    is_skipped = section[1] == b"mysql"
+                    self.notes += [_NO_ACCOUNTS] * is_skipped
+            if is_skipped:
+                yield b"\n"  # errors cite line numbers
+                continue
+            if b"NO_BACKSLASH_ESCAPES" in line and not (is_dump and line.startswith(b"INSERT ")):
+                ambiguous = _ESCAPED_QUOTE
+            is_certain = self._is_load or (is_dump and not is_multibyte and ambiguous is _MAY_CLOSE)
+            if is_followed and not is_certain and b"\\'" in line and ambiguous.search(line):
+                is_followed, self._inside = False, b""
+                yield self._release()
             yield from _joined(self._line(text)) if is_followed else [text]
         if not line.endswith(b"\n"):
             yield from self._text(b"\n")
@@ -140,8 +165,9 @@ class Script:
                 pieces, at = self._named(named, line)
                 yield from pieces
             else:
-                if not self._has_begun and _LOAD.match(line, at):
-                    self._load = []
+                if not self._has_begun:
+                    self._is_load = bool(_LOAD.match(line, at))
+                    self._held = [] if self._is_load or _CREATE_TABLE.match(line, at) else None
                 plain = self._plain.match(line, at)
                 found = plain or self._token.match(line, at)
                 at = found.end() if found else len(line)
@@ -155,6 +181,7 @@ class Script:
             yield token if token == self._delimiter else Command(token, self._delimiter)
         elif len(token) == 2 and token[:1] == b"\\" and token not in (b"\\N", b"\\-", b"\\C"):
             self._has_begun &= token != b"\\c"
+            yield self._release()
             yield Command(token, token)
         else:
             self._is_sandboxed |= token == b"\\-"  # the first line of a dump: it may not read other files
@@ -195,17 +222,26 @@ class Script:
         self._depth, self._is_sandboxed = self._depth - 1, False
 
     def _text(self, text: bytes) -> Iterator[Piece]:
-        if self._load is None:
+        if self._held is None:
             yield text
         else:
-            self._load.append(text)
+            self._held.append(text)
+
+    def _release(self) -> bytes:
+        """Return the text that was held back, and hold no more of this statement."""
+        text, self._held, self._is_load = b"".join(self._held or ()), None, False
+        return text
 
     def _end_statement(self) -> Iterator[Piece]:
-        statement, self._load = b"".join(self._load or ()), None
+        statement = self._release()
         if found := _LOCAL_FILE.match(statement):
             name = re.sub(rb"(?s)\\(.)|(%s)\2" % found["quote"], rb"\1\2", found["name"])
             path = _path(name)
             yield LocalLoad(statement[: found.start("literal")], path, statement[found.end("literal") :])
+        elif _CREATE_TABLE.match(statement):
+            converted = with_innodb(statement)
+            self.notes += [_CONVERTED] * (converted != statement)
+            yield converted
         elif statement:
             yield statement
         self._has_begun = False

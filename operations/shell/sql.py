@@ -26,6 +26,7 @@ from client.outputs import Outputs
 from client.variables import variable_warning
 from operations.errors import OperationError
 from operations.shell.local_client import InMember, local_client, run_local_client
+from operations.shell.packed import unpacked
 from operations.shell.script import Command, LocalLoad, Piece, Script, open_file
 from operations.shell.ssh import is_interactive
 from providers.containers import require_container
@@ -33,14 +34,23 @@ from providers.ssh import SshError, UnreachableError
 
 #: Runs in the container with the client's options as arguments. The login file is unlinked at once. Without
 #: the scripts' init-command, reads see all earlier commits, as those of any client do.
-_CLIENT = """
+_LOGIN = """
 . /opt/galera-swarm/member.sh && . /opt/galera-swarm/server.sh && login=$(mktemp "$run_dir/login.XXXXXXXX") &&
     client_config "$login" root "$secrets_dir/galera_root_password" &&
     sed -i /^init-command=/d "$login" && exec 9<"$login" || exit
 rm -f "$login"
 export MYSQL_HISTFILE=/dev/null LC_ALL=C.UTF-8
-exec "$(program mariadb mysql)" --defaults-file=/dev/fd/9 --default-character-set=utf8mb4 --comments "$@"
+set -- "$(program mariadb mysql)" --defaults-file=/dev/fd/9 --default-character-set=utf8mb4 --comments "$@"
 """
+_CLIENT = _LOGIN + 'exec "$@"'
+#: Adapts a dump as for init scripts. `adapt_dump` wants a file with the dump's header, and the text on stdin.
+_CLIENT_OF_MYSQL_DUMP = f"""{_LOGIN}
+. /opt/galera-swarm/flavor.sh && . /opt/galera-swarm/scripts.sh || exit
+decompress() {{ echo '-- MySQL dump '; }}
+set -o pipefail
+adapt_dump - | "$@"
+"""
+_MYSQL_DUMP = re.compile(rb"(.*\n){0,8}-- MySQL dump ")
 #: A script is read whole before the client starts, unless it is longer than this or pauses for this long.
 _KNOWN_BYTES, _KNOWN_SECONDS = 1 << 20, 0.5
 #: Finds SET GLOBAL in lower-case text, to warn of it afterwards. A false match only costs a query.
@@ -73,7 +83,7 @@ def _run_client(host: Host, chosen: Member, statement: str | None, given: Sequen
     options = ["--max-allowed-packet=1G", "--local-infile=1", *given]
     batch = _Batch(in_member)
     if statement is not None:
-        status = batch.run(io.BytesIO(os.fsencode(statement)), options)
+        status = batch.run(io.BufferedReader(io.BytesIO(os.fsencode(statement))), options)
     elif not is_interactive():
         # Not sys.stdin, whose lock a thread that still reads it would hold at exit.
         status = batch.run(open(sys.stdin.fileno(), "rb", closefd=False), options)  # noqa: SIM115
@@ -114,21 +124,24 @@ class _Batch:
     sets_global: bool = False
     failure: Exception | None = None
     queue: Queue[Piece | None] = field(default_factory=lambda: Queue(maxsize=64))
+    script: Script = field(default_factory=Script)
 
-    def run(self, lines: Iterable[bytes], options: list[str]) -> int:
+    def run(self, source: io.BufferedReader, options: list[str]) -> int:
         """Run the statements and return the client's exit status.
 
         Binary mode keeps NUL bytes but has no client commands, so it is switched off only when that is safe.
         """
-        Thread(target=self._read, args=(lines,), daemon=True).start()
+        Thread(target=self._read, args=(source,), daemon=True).start()
         start, is_whole = self._start()
-        has_nul = any(b"\0" in piece for piece in start if isinstance(piece, bytes))
-        is_binary = has_nul or not is_whole or not any(isinstance(piece, Command) for piece in start)
+        text = b"".join(piece for piece in start if isinstance(piece, bytes))
+        is_dump, has_commands = bool(_MYSQL_DUMP.match(text)), any(isinstance(p, Command) for p in start)
+        is_binary = b"\0" in text or is_dump or not is_whole or not has_commands
+        program = _CLIENT_OF_MYSQL_DUMP if is_dump else _CLIENT
         is_table = sys.stdout.isatty() and {"--batch", "--raw"}.isdisjoint(options)
         options = [*options, *["--binary-mode"] * is_binary, *["--table"] * is_table]
         pieces = start if is_whole else chain(start, iter(self.queue.get, None))
         try:
-            with self.in_member("bash", "-c", _CLIENT, "sql", *options) as command:
+            with self.in_member("bash", "-c", program, "sql", *options) as command:
                 # `ssh` would hide that its output cannot be written, or report it as a failure of SSH.
                 relay = None if sys.stdout.isatty() else subprocess.PIPE
                 client = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=relay)
@@ -138,13 +151,15 @@ class _Batch:
             if self.uploads:
                 with self.in_member("rm", "-rf", self.directory) as command:
                     subprocess.run(command, stdin=subprocess.DEVNULL, check=False)
+        for note in dict.fromkeys(self.script.notes):
+            print(f"note: {note}", file=sys.stderr)
         if self.failure and not status:
             raise self.failure
         return status
 
-    def _read(self, lines: Iterable[bytes]) -> None:
+    def _read(self, source: io.BufferedReader) -> None:
         try:
-            for piece in Script().pieces(lines):
+            for piece in self.script.pieces(unpacked(source)):
                 if isinstance(piece, bytes) and b"global" in (text := piece.lower()):
                     self.sets_global |= bool(_SETS_GLOBAL.search(text))
                 self.queue.put(piece)
@@ -157,7 +172,7 @@ class _Batch:
         pieces, size = list[Piece](), 0
         with suppress(Empty):
             while size < _KNOWN_BYTES:
-                if (piece := self.queue.get(timeout=_KNOWN_SECONDS)) is None:
+                if (piece := self.queue.get(timeout=_KNOWN_SECONDS if pieces else None)) is None:
                     return pieces, True
                 pieces.append(piece)
                 size += len(piece) if isinstance(piece, bytes) else 0

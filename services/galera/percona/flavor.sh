@@ -119,6 +119,7 @@ account_statements() {
 adapt_dump() { # FILE
     # shellcheck disable=SC2016 # The backticks are MySQL's quotes.
     LC_ALL=C sed -E '1s,^/\*M!999999\\- .*,,
+        s/^SET @@(GLOBAL\.GTID_PURGED=.*|SESSION\.SQL_LOG_BIN= 0);$//
         /^SET @@GLOBAL\.GTID_PURGED=/,/;$/s/.*//
         s/^USE `mysql`;$/'"$foreign_accounts_error/"
 }

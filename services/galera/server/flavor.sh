@@ -183,9 +183,9 @@ account_statements() {
 # ---- dumps of other servers --------------------------------------------------------------------------------
 
 # Makes the dump on stdin loadable. In a MySQL dump, it renames collations to the names of MariaDB 11.4.5 and
-# removes the source's GTIDs. Lines that begin with INSERT hold rows and stay unchanged. No line is deleted,
-# since errors cite line numbers. In a dump of an older MariaDB, mysql.user is a table, where it is now a
-# view.
+# removes the source's GTIDs, with the line that would keep an import by `galera-swarm sql` out of the archive.
+# Lines that begin with INSERT hold rows and stay unchanged. No line is deleted, since errors cite line
+# numbers. In a dump of an older MariaDB, mysql.user is a table, where it is now a view.
 # MySQL's own database `mysql` cannot be loaded, so the dump fails there with foreign_accounts_error
 # (bootstrap/scripts.sh).
 adapt_dump() { # FILE
@@ -194,6 +194,7 @@ adapt_dump() { # FILE
         LC_ALL=C sed -E '/^INSERT /b
             /utf8mb4_[a-z_]*0900_/{ s/utf8mb4_0900_bin/utf8mb4_nopad_bin/g; s/utf8mb4_0900_/utf8mb4_uca1400_nopad_/g
             '"$(printf 's/utf8mb4_%s_0900_/utf8mb4_uca1400_%s_nopad_/g;' "${languages_of_mysql[@]}")"' }
+            s/^SET @@(GLOBAL\.GTID_PURGED=.*|SESSION\.SQL_LOG_BIN= 0);$//
             /^SET @@GLOBAL\.GTID_PURGED=/,/;$/s/.*//
             /^CHANGE REPLICATION SOURCE TO /{ s/REPLICATION SOURCE/MASTER/; s/SOURCE_/MASTER_/g; }
             s/^USE `mysql`;$/'"$foreign_accounts_error/"

@@ -264,6 +264,18 @@ class Members:
         client = f'MYSQL_PWD="$(cat /run/secrets/galera_root_password)" {program} -uroot -NBe "{statement}"'
         return self.inside(n, client, check)
 
+    @contextlib.contextmanager
+    def unrestricted(self, *numbers: int) -> Iterator[None]:
+        """Lets these members make writes that Galera does not replicate, as an empty wsrep_mode does."""
+        ((mode,),) = self.sql(numbers[0], "SELECT @@wsrep_mode")
+        for n in numbers:
+            self.sql(n, "SET GLOBAL wsrep_mode = ''")
+        try:
+            yield
+        finally:
+            for n in numbers:
+                self.sql(n, f"SET GLOBAL wsrep_mode = '{mode}'")
+
     def status(self, n: int) -> dict[str, str]:
         try:
             rows = self.sql(n, "SHOW GLOBAL STATUS LIKE 'wsrep_%'", seconds=3)

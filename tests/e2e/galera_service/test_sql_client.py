@@ -1,6 +1,8 @@
 """`galera-swarm sql` takes what people type into `mariadb`, with files on the workstation."""
 
+import gzip
 import io
+import lzma
 import os
 import pty
 import select
@@ -53,6 +55,46 @@ def test_binary_data_loads_byte_for_byte(run: Run, body: bytes, end: bytes, mode
     insert = b"SET sql_mode = '%s';\r\nINSERT INTO doc VALUES (1, _binary'%s');\r\n" % (mode, body)
     status, printed = run(insert + b"SELECT HEX(body) FROM doc" + end)
     assert (status, printed.split()[-1]) == (0, body.hex().upper())
+
+
+MYSQL_DUMP = b"""-- MySQL dump 10.13  Distrib 8.4.2, for Linux (x86_64)
+/*!40101 SET @OLD_SQL_MODE=@@SQL_MODE, SQL_MODE='NO_AUTO_VALUE_ON_ZERO' */;
+SET @@SESSION.SQL_LOG_BIN= 0;
+SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ '3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5';
+INSERT INTO `doc` VALUES (1,'\\'utf8mb4_0900_bin\\',');
+CREATE TABLE `t` (
+  `n` varchar(9) COLLATE utf8mb4_0900_bin
+) ENGINE=MyISAM COLLATE=utf8mb4_0900_ai_ci;
+INSERT INTO `t` VALUES (@@sql_log_bin);
+"""
+
+
+@pytest.mark.parametrize("pack", [bytes, gzip.compress, lzma.compress])
+def test_a_dump_of_mysql_loads_and_is_logged(run: Run, pack: Callable[[bytes], bytes]) -> None:
+    assert run(pack(MYSQL_DUMP)) == (0, "")
+    assert run("SELECT body, n + 0 AS n FROM doc, t") == (0, "body\tn\n'utf8mb4_0900_bin',\t1\n")
+    assert run(pack(MYSQL_DUMP))[0] == 1
+
+
+def test_a_compressed_dump_that_is_cut_short_is_no_success(run: Run) -> None:
+    with pytest.raises(OperationError, match="gzip could not decompress"):
+        run(gzip.compress(MYSQL_DUMP)[:-4])
+
+
+def test_a_dump_of_all_databases_loads_without_its_accounts(run: Run, lasting: Members) -> None:
+    lasting.sql(1, "CREATE USER dumped")
+    with lasting.unrestricted(1):
+        lasting.sql(1, "CREATE TABLE d.old (n INT PRIMARY KEY) ENGINE = Aria TRANSACTIONAL = 1 SELECT 7 AS n")
+        login = 'MYSQL_PWD="$(cat /run/secrets/galera_root_password)"'
+        dump = lasting.inside(1, f"{login} mariadb-dump -uroot --all-databases --add-drop-database")
+        lasting.sql(1, "DROP DATABASE d")
+    lasting.sql(1, "CREATE DATABASE d")
+    lasting.sql(1, "DROP USER dumped")
+    with redirect_stderr(io.StringIO()) as notes:
+        assert run(dump.encode()) == (0, "")
+    assert ["InnoDB" in notes.getvalue(), "`mysql` is left out" in notes.getvalue()] == [True, True]
+    assert run("INSERT INTO old VALUES (8); SELECT n FROM old") == (0, "n\n7\n8\n")
+    assert lasting.sql(1, "SELECT 1 FROM mysql.global_priv WHERE User = 'dumped'") == ()
 
 
 def test_vertical_output(run: Run) -> None:

@@ -84,3 +84,48 @@ def test_files_are_found_where_the_command_was_typed(tmp_path, monkeypatch):
     (tmp_path / "part").write_bytes(b"DO 1")
     monkeypatch.setenv("GALERA_SWARM_STARTED_IN", str(tmp_path))
     assert shown(b"source part").startswith(b"DO 1")
+
+
+DUMP = b"/*!40101 SET @OLD_SQL_MODE=@@SQL_MODE, SQL_MODE='NO_AUTO_VALUE_ON_ZERO' */;\n"
+QUOTES = b"INSERT INTO t VALUES ('a \\'b\\', c');\n"
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        b"CREATE TABLE t (\n a INT -- it's\n) ENGINE=%s;\n",
+        b"DO 1; /* a */ create or replace table t (a INT) engine '%s' COMMENT 'ENGINE=MyISAM';\n",
+        b"/*!50001 CREATE TABLE `v` (\n `a` tinyint\n) ENGINE=%s */;\n",
+        b"CREATE TABLE t (a INT) ENGINE=%s\n/*!50100 PARTITION BY KEY (a) (PARTITION p ENGINE = %s) */;\n",
+        b"CREATE TABLE t (engine TEXT CHECK (engine = 'Aria')) ENGINE=%s SELECT 1 WHERE engine = 'Aria';\n",
+        DUMP + QUOTES + b"INSERT INTO t VALUES ('NO_BACKSLASH_ESCAPES\\'');\nCREATE TABLE u ENGINE=%s;\n",
+    ],
+)
+@pytest.mark.parametrize("engine", [b"MyISAM", b"aria", b"MEMORY"])
+def test_new_tables_get_innodb(script, engine):
+    assert shown(script.replace(b"%s", engine)) == script.replace(b"%s", b"InnoDB")
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        b"CREATE TEMPORARY TABLE t (a INT) ENGINE=MEMORY;\n",
+        b"CREATE TABLE t (a INT) ENGINE=InnoDB ROW_FORMAT=FIXED /* ENGINE=Aria */;\n",
+        b"INSERT INTO t VALUES ('\nCREATE TABLE t (a INT) ENGINE=MyISAM;\n');\n",
+        b"CREATE TABLE t (\na CHAR(3) DEFAULT 'C:\\', b TEXT DEFAULT ') ENGINE=MyISAM');\n",
+        b"SET NAMES sjis;\n" + DUMP + b"DO '\x95\\', ';\nCREATE TABLE t ENGINE=MyISAM';\n",
+        b"-- Current Database: `mysql`\nDO 1;\n",
+    ],
+)
+def test_what_only_looks_like_a_table_or_a_dump_stays(script):
+    assert shown(script) == script
+
+
+def test_a_cancelled_statement_comes_before_its_command():
+    assert shown(b"CREATE TABLE t \\c DO 1;\n") == b"CREATE TABLE t <\\c> DO 1;\n"
+
+
+@pytest.mark.parametrize("end", [b"-- Current Database: `shop`\n", b"-- Dump completed on\n"])
+def test_the_system_database_of_a_dump_is_left_out_and_its_lines_still_count(end):
+    system = b"-- Current Database: `mysql`\nDROP DATABASE mysql;\n"
+    assert shown(DUMP + system + end + b"DO 1;\n") == DUMP + b"\n\n" + end + b"DO 1;\n"

@@ -112,6 +112,11 @@ class TestScripts:
             "INSERT INTO `t` VALUES ('utf8mb4_0900_ai_ci');",
         ]
 
+    def test_gtids_on_one_line_do_not_take_the_next_statement_with_them(self, shell: Shell) -> None:
+        (shell.data / "dump.sql").write_text(MYSQL)
+        dump = "DO 1;\nSET @@GLOBAL.GTID_PURGED='3e11fa47:1-5';\nCREATE DATABASE `shop`;\n"
+        assert shell.run('adapt_dump "$data_dir/dump.sql"', stdin=dump) == "DO 1;\n\nCREATE DATABASE `shop`;"
+
     def test_collations_have_the_names_that_the_check_offers(self, shell: Shell) -> None:
         (shell.data / "dump.sql").write_text(MYSQL)
         theirs = sorted(
