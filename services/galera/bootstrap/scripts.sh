@@ -22,6 +22,7 @@ run_init_scripts() { # DATADIR
         [[ -z $failed ]] || break
         restore_root_access "$dir" && run_init_script "$script" "$dir" || failed=yes
     done
+    [[ -n $failed ]] || { restore_root_access "$dir" && convert_to_innodb; } || failed=yes
     if ! stop_setup_server && [[ -z $failed ]]; then
         failure="the server exited during the init scripts: $(last_errors "$run_dir/newborn.log")"
         return 1
@@ -34,6 +35,26 @@ run_init_scripts() { # DATADIR
 restore_root_access() { # DATADIR
     init_client -e 'DO 0' 2>/dev/null ||
         { stop_setup_server && recreate_accounts "$1" && start_setup_server "$1" "$secrets_dir/galera_root_password"; }
+}
+
+# Converts the tables whose rows Galera would not replicate, while there is still only one copy of them, and
+# the rows of MEMORY tables exist. An engine that the user's wsrep_mode replicates stays.
+convert_to_innodb() {
+    local table tables
+    local -a sql=(init_client --binary-mode --default-character-set=utf8mb4 --skip-table --raw -NBe)
+    tables=$("${sql[@]}" "SELECT CONCAT('\`', REPLACE(table_schema, '\`', '\`\`'), '\`.\`', REPLACE(table_name, '\`', '\`\`'), '\`')
+        FROM information_schema.tables WHERE engine IN ('MyISAM', 'Aria', 'MEMORY', 'CSV', 'ARCHIVE')
+        AND BINARY table_schema NOT IN ('mysql', 'sys', 'information_schema')
+        /*M!100600 AND NOT FIND_IN_SET(CONCAT('REPLICATE_', engine), @@global.wsrep_mode) */" 2>"$run_dir/client.err") ||
+        { failure="the tables could not be listed: $(last_errors "$run_dir/client.err")" && return 1; }
+    [[ -n $tables ]] || return 0
+    while IFS= read -r table; do
+        say "Initial bootstrap: converting $table to InnoDB"
+        "${sql[@]}" "SET sql_mode = 'ALLOW_INVALID_DATES'; ALTER TABLE $table ENGINE = InnoDB ROW_FORMAT = DYNAMIC" \
+            </dev/null 2>"$run_dir/client.err" && continue
+        failure="Galera replicates only InnoDB, and the init scripts' table $table cannot be converted: $(last_errors "$run_dir/client.err")"
+        return 1
+    done <<<"$tables"
 }
 
 # A dump may set a replication position (--master-data). It is kept only if a source host, the fourth line of

@@ -32,6 +32,12 @@ REFUSED: list[tuple[str, str, str]] = [
         "CREATE USER a IDENTIFIED BY 'geheim' IDENTIFIED BY 'geheim';\n",
         "near 'IDENTIFIED BY '***",
     ),
+    (
+        "10.sql",
+        "SET enforce_storage_engine = NULL; CREATE DATABASE x;\n"
+        "CREATE TABLE x.t (a INT, b INT AUTO_INCREMENT, KEY (a, b)) ENGINE = MyISAM;\n",
+        "table `x`.`t` cannot be converted: ERROR 1075",
+    ),
 ]
 
 # A dump of another server: its own root, unwanted accounts, and objects whose definers are gone.
@@ -76,6 +82,11 @@ env | grep -qF "$MYSQL_ROOT_PASSWORD" && mysql_error "the password is in the env
 mysql shop <<<"INSERT INTO by_function VALUES ('$(tty)')"\r
 """,
     "31-client.sql": b"CREATE TABLE chosen SELECT @chosen AS how;\n",
+    "32-engines.sql": """SET enforce_storage_engine = NULL, sql_mode = 'NO_AUTO_VALUE_ON_ZERO';
+CREATE TABLE `my ``ß'\\` (id INT AUTO_INCREMENT PRIMARY KEY) ENGINE = MyISAM ROW_FORMAT = FIXED SELECT 0 id;
+CREATE TABLE aria ENGINE = Aria TRANSACTIONAL = 1 SELECT 1 id;
+CREATE TABLE memory ENGINE = MEMORY SELECT 2 id;
+""".encode(),
     "40-large.sql": b"CREATE TABLE large (b LONGBLOB);\nINSERT INTO large VALUES ('"
     + b"x" * (20 << 20)
     + b"');\n",
@@ -85,6 +96,8 @@ SEEN: list[tuple[str, tuple[tuple[object, ...], ...]]] = [
     ("SELECT name FROM shop.customer", (("Björn 😀",),)),
     ("SELECT how FROM shop.chosen", (("by my.cnf",),)),
     ("SELECT LENGTH(b) FROM shop.large", ((20 << 20,),)),
+    ("SELECT * FROM shop.`my ``ß'\\`, shop.aria, shop.memory", ((0, 1, 2),)),
+    ("SELECT DISTINCT engine FROM information_schema.tables WHERE table_schema = 'shop'", (("InnoDB",),)),
     ("SELECT COUNT(*) FROM blog.entry", ((2,),)),
     ("SELECT seen FROM shop.by_function", (("not a tty",),)),
     (
