@@ -53,8 +53,8 @@ def table_warnings(tables: Iterable[TablesNow]) -> Iterator[str]:
             yield "Tables could not be listed in 5 s: check yourself that all have InnoDB and a primary key."
         elif table.kind == "engine":
             yield (
-                f"{table.count} {'tables are' if many else 'table is'} not InnoDB: {names}\n  Writes to them"
-                " stay on one member. Convert them as docs/how-to/import-data.md describes: a plain ALTER"
+                f"{table.count} {'tables are' if many else 'table is'} not InnoDB: {names}\n  Galera does not"
+                " replicate their rows. Convert them as docs/how-to/import-data.md describes: a plain ALTER"
                 f" TABLE gets the other members evicted.{rest}"
             )
         else:

@@ -1,7 +1,8 @@
 """Validates the members' image and configuration before any member receives them.
 
-It also refuses an unsupported change of version, and a change of TLS while a member is unreachable. Before an
-upgrade to a newer release series, it makes sure that there is a backup.
+It also refuses an unsupported change of version, a change of TLS while a member is unreachable, and a change
+that would leave tables unwritable. Before an upgrade to a newer release series, it makes sure that there is a
+backup.
 """
 
 import sys
@@ -16,11 +17,12 @@ from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.galera.backup_first import ensure_backup
 from providers.galera.birth_provider import MemberVolume
 from providers.galera.errors import GaleraError
+from providers.galera.local_tables import require_innodb
 from providers.galera.running_members import member_run, member_runs
 from providers.galera.trial import NotTriedError, Verdict, tried_on
 from providers.galera.upgrade_path import UNTOUCHED, MemberRun, refusal
 from providers.ssh import SshError, Target, connect
-from providers.stateless import StatelessProvider, without_provider
+from providers.stateless import StatelessProvider, changed, holds_unknown, without_provider
 
 #: How long to wait for a server before trying the next one.
 PATIENCE_SECONDS = 30.0
@@ -64,7 +66,13 @@ class TriedConfigurationProvider(StatelessProvider):
         return CreateResult("tried", outs={**without_provider(props), "writer": writer})
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """Treat a state from before TLS support as one without TLS."""
+        """Treat a state from before TLS support as one without TLS.
+
+        Tables that are not InnoDB are refused here, so that a preview already stops the run.
+        """
+        may_change_mode = any(changed(_olds.get(key), _news.get(key)) for key in ("scripts", "my_cnf"))
+        if may_change_mode and not holds_unknown([_news["members"], _news["my_cnf"]]):
+            require_innodb(_news)
         return super().diff(_id, {"tls": WITHOUT_TLS, **_olds}, _news)
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
@@ -105,6 +113,8 @@ def _validate(
         raise GaleraError(refused)
     if verdict.line is not None:
         raise GaleraError(_refusal_message(verdict, image, str(props["my_cnf"]), members))
+    if may_be_new and members:  # otherwise `diff` has checked
+        require_innodb(props)
     if verdict.words:
         print(f"warning: the server of {image} starts, but logs: {verdict.words}", file=sys.stderr)
     ensure_backup(props["members"], members, image, verdict.release, has_agents=has_agents)

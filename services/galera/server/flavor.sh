@@ -17,7 +17,8 @@ readonly extra_port=3316
 # Prints defaults that the user's files may override. Other members run a DDL statement with the global
 # settings and all privileges, not those of the client's session. The options from
 # log_bin_trust_function_creators on give common statements the same outcome there (docs/reference/member.md).
-# With two threads, a donor reads one file while it sends another.
+# With two threads, a donor reads one file while it sends another. Galera replicates only InnoDB's rows, so
+# wsrep_mode refuses to create other tables (STRICT_REPLICATION), and to write to those that exist.
 default_options() {
     cat <<-OPTIONS
 		[client-server]
@@ -39,6 +40,7 @@ default_options() {
 		system_versioning_alter_history=KEEP
 		innodb_strict_mode=OFF
 		automatic_sp_privileges=OFF
+		loose_wsrep_mode=STRICT_REPLICATION,DISALLOW_LOCAL_GTID
 	OPTIONS
     # Keepalives free the sessions and locks of a dead client after 20 s; the kernel's default is over two
     # hours.

@@ -268,7 +268,8 @@ def test_a_killed_agent_removes_its_shared_lock(agents: Agents) -> None:
 
 def test_a_restore_that_cannot_be_replayed_marks_its_window(agents: Agents) -> None:
     members, backup = agents.members, agents.backups(1)[0].id
-    run(members, "SET wsrep_on = OFF", "INSERT INTO d.t VALUES (1000000, 0)")
+    with members.unrestricted(1):
+        run(members, "SET wsrep_on = OFF", "INSERT INTO d.t VALUES (1000000, 0)")
     members.sql(1, "DELETE FROM d.t WHERE id = 1000000")
     assert agents.run(1, "fetch", members.uuid(1), backup, agents.archived())[0] == "1"
     assert "\tfailed\ta restore from" in agents.do(1, "ask", "health")

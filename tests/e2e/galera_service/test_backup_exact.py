@@ -85,7 +85,8 @@ def test_random_statements_are_restored_to_random_transactions(pair: Members, ag
             if step == 60:
                 succeeds(agents, 2, "take")
                 # The archiving member's files list a further domain from now on.
-                pair.sql(2, "CREATE TABLE mysql.visits (i INT) ENGINE = Aria")
+                with pair.unrestricted(1, 2):
+                    pair.sql(2, "CREATE TABLE mysql.visits (i INT) ENGINE = Aria")
                 pair.sql(2, "INSERT INTO mysql.visits VALUES (1)")
             if step in stops:
                 seen[last_gtid(pair)] = everything(connection)
@@ -169,11 +170,12 @@ def test_the_restore_test_covers_every_table_and_the_whole_archive(pair: Members
         "CREATE TABLE {}.versioned (i INT PRIMARY KEY) WITH SYSTEM VERSIONING",
         "CREATE TABLE {}.kinds (i INT PRIMARY KEY, p POINT, a INET6, u UUID, j JSON, r DOUBLE AS (RAND()))",
         "INSERT INTO {}.kinds (i, p, a, u, j) VALUES (1, POINT(1, 2), '::1', UUID(), '[]')",
-        "CREATE TABLE {}.visits (i INT) ENGINE = MyISAM",
         "CREATE SEQUENCE {}.numbers NOCACHE",
         "CREATE VIEW {}.seen AS SELECT 1",
     ):
         pair.sql(1, statement.format(odd))
+    with pair.unrestricted(1, 2):
+        pair.sql(1, f"CREATE TABLE {odd}.visits (i INT) ENGINE = MyISAM")
     assert agents.do(1, "ask", "unreplicated") == json.dumps([["o'd d", "visits", "MyISAM"]])
     succeeds(agents, 2, "take")
     assert f"{len(NAMES) + 4} tables checked, rows of {len(NAMES) + 2} compared;" in succeeds(
@@ -182,7 +184,7 @@ def test_the_restore_test_covers_every_table_and_the_whole_archive(pair: Members
 
     # A row that the cluster has and the archive lacks, long after the backup.
     for n in (1, 2):
-        with pair.connection(n, 60) as connection:
+        with pair.unrestricted(n), pair.connection(n, 60) as connection:
             for statement in ("SET wsrep_on = OFF", f"INSERT INTO {odd}.plain VALUES (1, 1)"):
                 rows(connection, statement)
     with pair.connection(1, 60) as connection:
@@ -196,6 +198,7 @@ def test_the_restore_test_covers_every_table_and_the_whole_archive(pair: Members
     agents.until(
         "the test of the next backup", lambda: "\tfailed\t" not in agents.do(1, "ask", "health"), 240
     )
+    pair.sql(1, f"ALTER TABLE {odd}.visits ENGINE = InnoDB")
     pair.sql(1, f"DROP DATABASE {odd}")
 
 

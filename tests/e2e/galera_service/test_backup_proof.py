@@ -61,17 +61,18 @@ def test_a_window_is_compared_with_the_next_backup_and_stays_marked_if_it_differ
 
 def test_plugins_that_were_installed_after_the_backup_are_replayed(agents: Agents) -> None:
     pair, before = agents.members, agents.backups(1)[0]
-    run(
-        pair,
-        *("INSTALL SONAME 'auth_ed25519'", "INSTALL SONAME 'ha_blackhole'"),
-        "CREATE USER plain IDENTIFIED BY 'x', curve IDENTIFIED VIA ed25519 USING PASSWORD('x')",
-        *("CREATE TABLE r.sink (i INT) ENGINE = BLACKHOLE", "INSERT INTO r.t VALUES (3, 'after')"),
-    )
+    with pair.unrestricted(1, 2):
+        run(
+            pair,
+            *("INSTALL SONAME 'auth_ed25519'", "INSTALL SONAME 'ha_blackhole'"),
+            "CREATE USER plain IDENTIFIED BY 'x', curve IDENTIFIED VIA ed25519 USING PASSWORD('x')",
+            *("CREATE TABLE r.sink (i INT) ENGINE = BLACKHOLE", "INSERT INTO r.t VALUES (3, 'after')"),
+        )
     with agents.fetched(agents.archived(), before.id) as data:
         assert rows(data, "SELECT v FROM r.t WHERE id = 3") == [("after",)]
         assert {row[0] for row in rows(data, "SELECT name FROM mysql.plugin")} == {"ed25519", "BLACKHOLE"}
     agents.until("a backup that nobody asked for", lambda: agents.backups(1)[0].at > before.at, 120)
-    run(pair, "DROP TABLE r.sink")
+    run(pair, "ALTER TABLE r.sink ENGINE = InnoDB", "DROP TABLE r.sink")
 
 
 def test_a_false_timestamp_neither_ends_a_restore_nor_extends_it(agents: Agents) -> None:

@@ -23,6 +23,8 @@ from tests.e2e.galera_service.watching import Watching
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
+LOCALLY = "SET STATEMENT wsrep_on = OFF, sql_log_bin = OFF FOR"
+
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
@@ -155,7 +157,7 @@ def test_rows_that_differ_are_found_remembered_and_cleared(
 
     diary.caused("rows changed on one member", "MembersDiffer")
     for name in ("words", "bytes"):
-        cluster.sql(2, f"SET STATEMENT wsrep_on = OFF FOR UPDATE shop.{name} SET n = 0 WHERE n = 8999")
+        cluster.sql(2, f"{LOCALLY} UPDATE shop.{name} SET n = 0 WHERE n = 8999")
     start_pass(checks)
     expected = {f"rows of table `shop`.`{name}`": ["galera-2"] for name in ("words", "bytes")}
     eventually("the differences", lambda: checks.differences() == expected, 300)
@@ -169,7 +171,7 @@ def test_rows_that_differ_are_found_remembered_and_cleared(
     cluster.synced(1, 2, 3)
     eventually("they are still known", lambda: checks.differences() == expected)
 
-    cluster.sql(2, "SET STATEMENT wsrep_on = OFF FOR UPDATE shop.words SET n = 8999 WHERE n = 0")
+    cluster.sql(2, f"{LOCALLY} UPDATE shop.words SET n = 8999 WHERE n = 0")
     cluster.sql(1, "DROP TABLE shop.bytes")
     eventually("no difference", lambda: checks.differences() == {}, 300)
 
@@ -197,7 +199,7 @@ def test_ddl_with_another_outcome_on_one_member_is_reported_without_waiting_for_
     cluster.sql(1, "CREATE TABLE shop.dice (id INT PRIMARY KEY) SELECT 1 AS id")
     begun, view = time.time(), cluster.status(1)["wsrep_cluster_conf_id"]
     eventually("the agent knows the tables", lambda: checks.report().schemas.time > begun, 300)
-    cluster.sql(3, "SET STATEMENT wsrep_on = OFF FOR TRUNCATE shop.emptied")
+    cluster.sql(3, f"{LOCALLY} TRUNCATE shop.emptied")
     cluster.sql(1, "ALTER TABLE shop.dice ADD token CHAR(36) DEFAULT UUID()")
     tables = {"rows of table `shop`.`emptied`", "rows of table `shop`.`dice`"}
     eventually("the differences", lambda: set(checks.differences()) == tables, 300)

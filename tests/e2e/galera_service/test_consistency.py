@@ -69,7 +69,8 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReq
     (made.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
     for members in closed_at_the_end(made, request):
         members.bootstrap(1, 2, 3)
-        run(members, 1, ZOO)
+        with members.unrestricted(1, 2, 3):
+            run(members, 1, ZOO)
         # Under Galera the statements of one request share a time, which leaves no history.
         run(members, 1, "UPDATE Sys.history SET n = 2")
         yield members
@@ -189,7 +190,8 @@ def test_a_session_can_replicate_again_after_local_writes(
     """As the members' own session for events does."""
     app("CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (1)")
     local = "SET wsrep_on = OFF; BEGIN; INSERT INTO app.t VALUES (9); ROLLBACK; SET wsrep_on = ON"
-    run(cluster, 2, f"{local}; UPDATE app.t SET id = 2")
+    with cluster.unrestricted(2):
+        run(cluster, 2, f"{local}; UPDATE app.t SET id = 2")
     assert_equal(cluster)
 
 
@@ -320,9 +322,9 @@ DAMAGE = {
     ],
 )
 def test_the_smallest_change_of_a_value_is_found(cluster: Members, change: str, undo: str) -> None:
-    run(cluster, 3, f"SET wsrep_on = OFF; UPDATE Sys.types SET {change}")
+    run(cluster, 3, f"SET wsrep_on = OFF, sql_log_bin = OFF; UPDATE Sys.types SET {change}")
     found = compare(cluster).different
-    run(cluster, 3, f"SET wsrep_on = OFF; UPDATE Sys.types SET {undo}")
+    run(cluster, 3, f"SET wsrep_on = OFF, sql_log_bin = OFF; UPDATE Sys.types SET {undo}")
     assert {item: seen.groups[1:] for item, seen in found.items()} == {
         Item("rows", "`Sys`.`types`"): [["galera-3"]]
     }
@@ -331,7 +333,7 @@ def test_the_smallest_change_of_a_value_is_found(cluster: Members, change: str, 
 def test_every_kind_of_difference_is_named_and_a_resync_repairs_it(
     cluster: Members, checks: Checks, outputs: Outputs, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    run(cluster, 2, "SET wsrep_on = OFF; USE Sys; " + "; ".join(DAMAGE))
+    run(cluster, 2, "SET wsrep_on = OFF, sql_log_bin = OFF; USE Sys; " + "; ".join(DAMAGE))
     verdict = compare(cluster)
     assert {item: seen.groups[1:] for item, seen in verdict.different.items()} == {
         item: [["galera-2"]] for item in DAMAGE.values()

@@ -51,7 +51,7 @@ def three(shared: Members, request: pytest.FixtureRequest) -> Iterator[Members]:
 
 
 def locally(members: Members, n: int, statement: str) -> None:
-    members.root_client(n, f"SET wsrep_on=OFF; {statement}")
+    members.root_client(n, f"SET wsrep_on = OFF, sql_log_bin = OFF; {statement}")
 
 
 def restart_all(members: Members) -> None:

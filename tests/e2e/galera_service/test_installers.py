@@ -3,6 +3,7 @@
 Every difference here is a row of docs/reference/applications.md.
 """
 
+import io
 import re
 import subprocess
 from collections.abc import Iterator
@@ -14,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from bench.database import sysbench
+from operations.shell.script import Script
 from tests.e2e.cloud import ROOT
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, docker, eventually
@@ -37,7 +39,7 @@ UPSERT = "INSERT INTO ids.roles (name) VALUES {} ON DUPLICATE KEY UPDATE name = 
 #: For each application: the privileges that it needs besides, and how its database differs on another member.
 APPLICATIONS: dict[str, tuple[str, set[str]]] = {
     "Bacula": ("", set()),
-    "Cacti": ("", {"not InnoDB"}),
+    "Cacti": ("", set()),
     "FreeRADIUS": ("", set()),
     "Icinga2": ("", {"IDs"}),
     "IcingaDB": ("", {"IDs"}),
@@ -80,7 +82,7 @@ class Server:
 
     def installed(self) -> dict[str, object]:
         columns, objects = self.rows(COLUMNS, "app"), self.rows(OBJECTS, "app")
-        tables = [(name, engine) for name, kind, engine in objects if kind == "BASE TABLE"]
+        tables = [name for name, kind, _ in objects if kind == "BASE TABLE"]
         assert tables
         ids = (
             f"SELECT '{table}', `{column}` FROM `{table}` ORDER BY 2;"
@@ -89,9 +91,8 @@ class Server:
         )
         return {
             "schema": (columns, objects),
-            "rows": self.rows("".join(f"SELECT COUNT(*) FROM `{name}`;" for name, _ in tables), "app"),
+            "rows": self.rows("".join(f"SELECT COUNT(*) FROM `{name}`;" for name in tables), "app"),
             "IDs": self.rows("".join(ids), "app"),
-            "engines": any(engine != "InnoDB" for _, engine in tables),
         }
 
 
@@ -131,13 +132,15 @@ def test_an_installer_has_only_the_documented_differences(
     needed, differences = APPLICATIONS[application]
     read = ["docker", "run", "--rm", "--network=none", "--entrypoint=cat", SCHEMAS, f"/schemas/{application}"]
     script = subprocess.run(read, capture_output=True, timeout=120, check=True).stdout
+    if application == "Cacti":
+        assert writer.install(script, PRIVILEGES) == "4165"
+        script = b"".join(piece for piece in Script().pieces(io.BytesIO(script)) if isinstance(piece, bytes))
     assert single.install(script, "ALL") == ""
     assert writer.install(script, PRIVILEGES) == ("1142" if needed else "")
     if needed:
         assert writer.install(script, f"{PRIVILEGES}, {needed}") == ""
     expected, found = single.installed(), other.installed()
     seen = {what for what in expected if expected[what] != found[what]}
-    seen |= {"not InnoDB"} if found["engines"] else set()
     assert differences - {"IDs"} <= seen <= differences  # on one of the members, the first ID is 1
 
 

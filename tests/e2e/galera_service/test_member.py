@@ -251,7 +251,8 @@ def test_time_zones_are_updated_when_the_image_has_other_rules(members: Members)
     summed = """SELECT COUNT(*), SUM(CRC32(CONCAT(Name, Transition_time)))
         FROM mysql.time_zone_transition LEFT JOIN mysql.time_zone_name USING (Time_zone_id)"""
     complete = members.sql(1, summed, seconds=120)
-    members.root_client(1, "SET wsrep_on = OFF; DELETE FROM mysql.time_zone_transition LIMIT 500")
+    locally = "SET wsrep_on = OFF, sql_log_bin = OFF"
+    members.root_client(1, f"{locally}; DELETE FROM mysql.time_zone_transition LIMIT 500")
     members.inside(1, f"echo '# version 2020a' >{NOTES}/tzdata")
     members.stop(1)
     members.start(1)

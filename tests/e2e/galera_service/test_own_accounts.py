@@ -59,7 +59,7 @@ def repair(cluster: Members) -> list[str]:
 
 def locally(cluster: Members, *statements: str) -> None:
     with cluster.connection(1, 30) as session:
-        for statement in ("SET wsrep_on = OFF", *statements, "FLUSH LOCAL PRIVILEGES"):
+        for statement in ("SET wsrep_on = OFF, sql_log_bin = OFF", *statements, "FLUSH LOCAL PRIVILEGES"):
             session.query(statement)
 
 

@@ -25,7 +25,7 @@ UNFINISHED = "galera-swarm: unfinished restore"
 @pytest.fixture(scope="module")
 def agents(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Agents]:
     with backed_up_pair(tmp_path_factory.mktemp("partial"), request, OPTIONS) as made:
-        with made.members.connection(1, 120) as connection:
+        with made.members.unrestricted(1, 2), made.members.connection(1, 120) as connection:
             for name in ("shop.sql", "odd_tables.sql"):
                 for statement in Path(__file__).with_name(name).read_text().splitlines():
                     rows(connection, statement)

@@ -176,7 +176,7 @@ def test_it_stops_until_the_affected_tables_are_copied(target: Followers, source
 def test_a_difference_on_any_member_prevents_the_cutover(target: Followers, source: Source) -> None:
     other = 3 - int(target.awaited("following").server)
     with target.login(other, user="galera_swarm_agent").connect(20) as session:
-        session.rows("SET wsrep_on = OFF")
+        session.rows("SET wsrep_on = OFF, sql_log_bin = OFF")
         session.rows("DELETE FROM shop.prices")
         session.rows("ALTER TABLE shop.booking ADD INDEX stray (created)")
     status, output = target.run("cutover")

@@ -30,7 +30,7 @@ def kill_mariadbd(members: Members, n: int) -> None:
 def test_a_kill_before_the_vote_loses_no_row(members: Members, kill: Callable[[Members, int], None]) -> None:
     members.settings = DEFAULT_TIMEOUTS
     members.bootstrap(1, 2, 3)
-    members.root_client(3, f"{TABLE}; SET wsrep_on = OFF; INSERT INTO d.t VALUES (1)")
+    members.root_client(3, f"{TABLE}; SET wsrep_on = OFF, sql_log_bin = OFF; INSERT INTO d.t VALUES (1)")
     with paused(members, 2):  # delays the deciding vote
         with paused(members, 3):  # so that another applier has the second write when the first fails
             members.root_client(1, "INSERT INTO d.t VALUES (1), (2); INSERT INTO d.t VALUES (3)")

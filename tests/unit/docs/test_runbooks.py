@@ -15,6 +15,7 @@ SOURCES = (
 FOREIGN = {
     "Temporary failure in sending state UUID",
     "WSREP has not yet prepared node",
+    "Galera replication not supported",
     "last inactive check more than",
     "self-signed certificate in certificate chain",
     "Connections using insecure transport are prohibited",

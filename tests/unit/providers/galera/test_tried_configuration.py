@@ -10,6 +10,7 @@ from providers.galera import (
     GaleraError,
     TriedConfigurationProvider,
     backup_first,
+    local_tables,
     running_members,
     tried_configuration,
 )
@@ -38,7 +39,7 @@ esac
 @pytest.fixture
 def network(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeNetwork:
     made = FakeNetwork(tmp_path, 3)
-    for module in (tried_configuration, running_members, backup_first):
+    for module in (tried_configuration, running_members, backup_first, local_tables):
         monkeypatch.setattr(module, "connect", made.connect)
     for server in made.servers:
         (server.root / "docker").write_text(_DOCKER)
