@@ -37,7 +37,8 @@ create_initial_data() { # PERMIT
     offer=$(cat "$keep_dir/birth/permit")
     failure="the data directory could not be created"
     rm -rf "$dir" "$keep_dir/refused"
-    if mkdir -m 0700 "$dir" && chown mysql: "$dir" && install_data "$dir" && run_init_scripts "$dir"; then
+    if are_zstd_dumps_complete && mkdir -m 0700 "$dir" && chown mysql: "$dir" && install_data "$dir" &&
+        run_init_scripts "$dir"; then
         printf '%s\n' "$permit" >"$dir/galera-swarm-birth"
         chown mysql: "$dir/galera-swarm-birth"
     elif [[ $offer == "$(cat "$keep_dir/birth/permit")" ]]; then
@@ -49,6 +50,24 @@ create_initial_data() { # PERMIT
         return 1
     fi
     sync && mv "$dir" "$keep_dir/newborn" && sync "$keep_dir"
+}
+
+# Refuses an empty or truncated dump in zstd. settings/checks/init_scripts.py does that earlier for all other
+# formats, but Python cannot read this one.
+are_zstd_dumps_complete() {
+    local file beginning
+    for file in "$keep_dir"/birth/initdb.d/*; do
+        [[ -f $file && $(head -c 4 "$file" | od -An -tx1) == ' 28 b5 2f fd' ]] || continue
+        beginning=$(zstd -dc "$file" 2>/dev/null | head -c 1000 | tr -d '\0')
+        if [[ $beginning != *[![:space:]]* ]]; then
+            failure="the init script ${file##*/} is empty, which usually means that the dump failed"
+            return 1
+        elif [[ $beginning =~ --\ (MySQL|MariaDB)\ dump\  ]] &&
+            [[ $(zstd -dc "$file" | tail -c 262144 | tr -d '\0') != *'-- Dump completed'* ]]; then
+            failure="the init script ${file##*/} is a truncated dump, without the last line \"-- Dump completed\""
+            return 1
+        fi
+    done
 }
 
 # Records the failure and withdraws the permit until a new one arrives, since retries would fail the same way

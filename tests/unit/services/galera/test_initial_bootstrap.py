@@ -4,6 +4,7 @@ import gzip
 import lzma
 import re
 import shutil
+import subprocess
 
 import pytest
 
@@ -40,6 +41,28 @@ class TestPermit:
         assert (refused / "permit").read_text() == "permit-1\ndigest\n"
         assert {path.name for path in shell.keep.iterdir()} == {"peers", "refused"}
         assert {path.name for path in refused.iterdir()} == {"permit", "reason"}, "a dump takes room"
+
+    @pytest.mark.skipif(not shutil.which("zstd"), reason="needs zstd")
+    @pytest.mark.parametrize(
+        ("text", "reason"),
+        [
+            ("\n", "is empty"),
+            (MYSQL, "is a truncated dump"),
+            (f"{MYSQL}-- Dump completed\n", ""),
+            ("DO 1;", ""),
+        ],
+        ids=["empty", "truncated", "complete", "no dump"],
+    )
+    def test_an_incomplete_dump_in_zstd_is_refused(self, shell: Shell, text: str, reason: str) -> None:
+        permit(shell)
+        packed = subprocess.run(["zstd"], input=text.encode(), capture_output=True, check=True).stdout
+        (shell.keep / "birth" / "initdb.d" / "2.sql.zst").write_bytes(packed)
+        shell.peers.program("zstd", f'exec {shutil.which("zstd")} "$@"')
+        output = shell.run(
+            "install_data() { :; }; run_init_scripts() { :; }; create_initial_data permit-1; :"
+        )
+        assert (shell.keep / "newborn").exists() == (not reason)
+        assert (f"the init script 2.sql.zst {reason}" in output) == bool(reason)
 
     def test_a_kill_during_the_withdrawal_causes_no_retry(self, shell: Shell) -> None:
         permit(shell)
