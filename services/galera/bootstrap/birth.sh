@@ -11,10 +11,12 @@
 #   born          the permit that was used
 # In the data directory, galera-swarm-birth has the permit that created the data; an SST removes it.
 #
-# The last three functions load and update the time zone tables, which they may do at any start.
+# The last functions complete the image's time zones, and load and update the time zone tables at any start.
 #
 # From member.sh: `note` writes a state file and `noted` prints its first line. State files are in memory
 # (run_dir) or in the volume (keep_dir).
+
+: "${zones_dir:=/usr/share/zoneinfo}"
 
 # Copies an unused bootstrap permit from the volume to run_dir, or records there that none exists.
 load_permit() {
@@ -122,6 +124,21 @@ sql_text() { # FILE
     printf "'%s'" "$text"
 }
 
+# Adds the former names of zones, such as US/Eastern, which newer images list but have no files for. The tables
+# are loaded from the files, and TZ names one of them.
+link_former_time_zones() {
+    local target name
+    while read -r target name; do
+        [[ -e $zones_dir/$name || ! -e $zones_dir/$target ]] ||
+            { mkdir -p "$(dirname "$zones_dir/$name")" && ln -s "$zones_dir/$target" "$zones_dir/$name"; }
+    done < <(time_zone_links)
+}
+
+# Prints a zone and another name for it on each line.
+time_zone_links() {
+    [[ ! -e $zones_dir/tzdata.zi ]] || sed -n 's/^L //p' "$zones_dir/tzdata.zi"
+}
+
 # Clusters created by earlier releases have no time zones. Each member loads its own, since MariaDB does not
 # replicate these tables. This function retries, because a server that has just become Primary may answer late
 # or lose quorum.
@@ -152,9 +169,9 @@ ensure_time_zones() {
         rm -f "$keep_dir/zones" && say "Loaded the image's time zones"
 }
 
-# Loads the zones again when the image brings other rules than at the last start. Clients are connected, and
-# a server does not start without its default zone. So nothing is truncated: a name moves to its new rules
-# once they are complete. It uses `client` and `login` of load_time_zones.
+# Loads the zones again when the image brings other rules than at the last start, or names that the tables
+# lack. Clients are connected, and a server does not start without its default zone. So nothing is truncated:
+# a name moves to its new rules once they are complete. It uses `client` and `login` of load_time_zones.
 #
 # The awk program keeps only the statements that add zones. It turns the INSERT of a zone's name into a
 # REPLACE, and holds that back (`held`) until the next zone begins. Rules that no name refers to are deleted
@@ -162,8 +179,9 @@ ensure_time_zones() {
 update_time_zones() {
     local release named session='SET SESSION wsrep_on = OFF, sql_log_bin = OFF, autocommit = 1;'
     local -a sql=(timeout 600 "$client" --defaults-file="$login" -NB mysql)
-    release=$(noted /usr/share/zoneinfo/tzdata.zi unknown)
-    if [[ $(noted "$keep_dir/tzdata" "$release") != "$release" ]]; then
+    release=$(noted "$zones_dir/tzdata.zi" unknown)
+    named=$("${sql[@]}" -e 'SELECT Name FROM time_zone_name LIMIT 1000000') || return 1
+    if [[ $(noted "$keep_dir/tzdata" "$release") != "$release" ]] || lacks_time_zone_names "$named"; then
         time_zone_statements | awk -v session="$session" '
             BEGIN { print session }
             /^INSERT INTO time_zone / { print held }
@@ -177,4 +195,12 @@ update_time_zones() {
         say "Updated the time zones; those already in use keep their old rules until the next restart"
     fi
     note "$keep_dir/tzdata" "$release"
+}
+
+lacks_time_zone_names() { # LOADED_NAMES
+    local name
+    while read -r _ name; do
+        [[ ! -e $zones_dir/$name || $'\n'$1$'\n' == *$'\n'"$name"$'\n'* ]] || return 0
+    done < <(time_zone_links)
+    return 1
 }

@@ -260,6 +260,26 @@ def test_time_zones_are_updated_when_the_image_has_other_rules(members: Members)
     assert members.sql(1, summed, seconds=120) == complete
 
 
+def test_former_names_of_time_zones_work_in_new_and_in_running_clusters(members: Members) -> None:
+    user = members.scratch / "user.cnf"
+    before = user.read_text()
+    user.write_text(f"{before}\n[mysqld]\ndefault_time_zone = US/Eastern\n")
+    members.bootstrap(1)
+    assert members.sql(1, "SELECT CAST(FROM_UNIXTIME(43200) AS CHAR)") == (("1970-01-01 07:00:00",),)
+    assert members.inside(1, "TZ=US/Eastern date -d @43200 +%H").strip() == "07"
+    eventually("the rules' release is noted", lambda: "tzdata" in members.inside(1, f"ls {NOTES}").split())
+    assert "Updated the time zones" not in members.log(1)
+
+    hours = {"US/Eastern": 7, "Asia/Calcutta": 17, "Europe/Kiev": 14, "CET": 13}
+    members.root_client(1, f"SET wsrep_on = OFF; DELETE FROM mysql.time_zone_name WHERE Name IN {(*hours,)}")
+    members.stop(1)
+    user.write_text(before)
+    members.start(1)
+    eventually("the update", lambda: "Updated the time zones" in members.log(1), 300)
+    for name, hour in hours.items():
+        assert members.sql(1, f"SELECT HOUR(CONVERT_TZ('2024-01-15 12:00', 'UTC', '{name}'))") == ((hour,),)
+
+
 def has_all_zones(members: Members, n: int) -> bool:
     begun = members.sql(n, "SELECT COUNT(*) FROM mysql.time_zone_name", seconds=120) != ((0,),)
     return begun and "zones" not in members.inside(n, f"ls {NOTES}").split()

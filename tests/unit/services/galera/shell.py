@@ -119,6 +119,7 @@ class Shell:
             "log_file": str(self.log),
             "secrets_dir": str(self.peers.root / "secrets"),
             "program_dir": str(SERVICE),
+            "zones_dir": str(self.peers.root / "zones"),
             "image_scripts_dir": str(self.peers.root / "image"),
             "peer_timeout": "20",  # a busy machine is no reason to fail
         }

@@ -237,3 +237,17 @@ class TestTimeZones:
         output = self.load(shell, refusals=99)
         assert "Could not load the time zones" in output
         assert "ERROR 1047" in output
+
+    def test_former_names_are_linked_and_then_missed_until_they_are_loaded(self, shell: Shell) -> None:
+        zones = shell.peers.root / "zones"
+        (zones / "Europe").mkdir(parents=True)
+        (zones / "Europe" / "Kyiv").write_text("rules")
+        (zones / "CET").write_text("its own")
+        links = "L Europe/Kyiv Old/Kiev\nL Europe/Kyiv CET\nL Missing Other\n"
+        (zones / "tzdata.zi").write_text(f"# version 2026a\nZ Europe/Kyiv 2 - EET\n{links}")
+        shell.run("link_former_time_zones; link_former_time_zones")
+        assert [(zones / name).read_text() for name in ("Old/Kiev", "CET")] == ["rules", "its own"]
+        assert not (zones / "Other").is_symlink()
+        asking = "lacks_time_zone_names $'{}' && echo lacks || echo complete"
+        assert shell.run(asking.format(r"CET\nOld/Kiev2")) == "lacks"
+        assert shell.run(asking.format(r"CET\nOld/Kiev")) == "complete"
