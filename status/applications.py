@@ -30,7 +30,9 @@ def _definer_warning(objects: list[BrokenDefiner]) -> str:
     if len(objects) > _SHOWN:
         names += ", and others that `galera-swarm status --json` lists"
     cause = "does not exist" if first.is_missing else f"lacks the privilege {first.kind.upper()}"
-    failing = "These events fail" if first.kind == "event" else "Writes that fire these triggers fail"
+    failing = (
+        "Writes that fire these triggers fail" if first.kind == "trigger" else f"These {first.kind}s fail"
+    )
     return (
         f"{failing}, because their definer {printable(first.definer)} {cause}: {printable(names)}\n"
         "  See docs/how-to/connect.md#views-triggers-and-events"

@@ -42,7 +42,10 @@ class UsedUp:
 
 @dataclass(frozen=True, kw_only=True)
 class BrokenDefiner:
-    """A trigger or event whose definer is missing, or lacks the privilege that is named like its kind."""
+    """An object whose definer is missing, or lacks the privilege that is named like its kind.
+
+    kind: trigger, event, view, procedure, function or package. Only the first two need such a privilege.
+    """
 
     kind: str
     name: str

@@ -4,6 +4,7 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
+from itertools import product
 
 import pymysql
 import pytest
@@ -122,6 +123,40 @@ def test_the_objects_that_are_reported_for_their_definer_are_those_that_fail(
         session.query("DROP USER everywhere, pattern, `table`, elsewhere, by_role")
         for statement in ("DROP ROLE writing", "DROP EVENT shop.of_root", "DROP EVENT shop.of_pattern"):
             session.query(statement)
+    eventually("cleared", lambda: not checks.report().broken_definers)
+
+
+def test_the_views_and_routines_that_are_reported_for_their_definer_are_those_that_fail(
+    cluster: Members, checks: Checks
+) -> None:
+    failing = set()
+    with cluster.connection(1, 60) as session:
+        for statement in ("CREATE DATABASE code", "USE code", "CREATE USER coder", "GRANT ALL ON * TO coder"):
+            session.query(statement)
+        for definer, security in product(("coder", "missing"), ("DEFINER", "INVOKER")):
+            name, by, mode = (
+                f"{definer}_{security}",
+                f"CREATE DEFINER = {definer}@'%'",
+                f"SQL SECURITY {security}",
+            )
+            objects = {
+                "view": (f"{by} {mode} VIEW {name} AS SELECT 1", f"SELECT * FROM {name}"),
+                "procedure": (f"{by} PROCEDURE {name}() {mode} DO 1", f"CALL {name}()"),
+                "function": (f"{by} FUNCTION {name}() RETURNS INT NO SQL {mode} RETURN 1", f"SELECT {name}()"),
+            }
+            for kind, (create, use) in objects.items():
+                session.query(create)
+                try:
+                    session.query(use)
+                except pymysql.OperationalError:
+                    failing.add((kind, f"`code`.`{name}`"))
+        assert len(failing) == 3
+        eventually(
+            "reported",
+            lambda: {(found.kind, found.name) for found in checks.report().broken_definers} == failing,
+        )
+        session.query("DROP DATABASE code")
+        session.query("DROP USER coder")
     eventually("cleared", lambda: not checks.report().broken_definers)
 
 

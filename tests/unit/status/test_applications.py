@@ -23,6 +23,12 @@ def test_each_value_is_named_once_with_its_members() -> None:
     assert "to 90 on galera-2." in second
 
 
+def test_a_view_is_not_called_a_trigger() -> None:
+    broken = [BrokenDefiner(kind="view", name="v", definer="old@%", is_missing=True)]
+    (views,) = warnings(checked=Report(broken_definers=broken))
+    assert "These views fail, because their definer old@% does not exist: v\n" in views
+
+
 def test_objects_are_grouped_by_definer_and_kind() -> None:
     broken = [
         BrokenDefiner(kind="trigger", name=f"t{n}", definer="app@%", is_missing=False) for n in range(6)
