@@ -16,6 +16,7 @@ FOREIGN = {
     "Temporary failure in sending state UUID",
     "WSREP has not yet prepared node",
     "Galera replication not supported",
+    "Record has changed since last read",
     "last inactive check more than",
     "self-signed certificate in certificate chain",
     "Connections using insecure transport are prohibited",
