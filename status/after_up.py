@@ -1,7 +1,7 @@
 """`python -m status.after_up STACK DEVICE [--now]`: prints the status that ends `up`, as JSON.
 
 `up` runs this as a child process. DEVICE describes its terminal, in JSON. Without `--now`, this waits for
-members that are about to be Synced.
+members that are about to be Synced, and for their addresses to serve.
 """
 
 import gc
@@ -14,7 +14,7 @@ from client.members import QUERY_SECONDS, in_member
 from client.stack import DeployedStack
 from providers.ssh import SshError
 from services.agent_common.masking import printable
-from status import backup
+from status import backup, checks
 from status.overview import overview
 from status.problems import Problem, assess
 from status.report import MEMBERS, Report, collect
@@ -28,9 +28,20 @@ from tools.terminal.fitting import fit
 _ASK = "/opt/galera-swarm-backup/do ask foreign"
 
 
+def refusals(report: Report) -> list[str]:
+    """Return what keeps clients from writing or connecting although the members may be Synced."""
+    now, found = report.now, []
+    if now.checked and now.checked.blockage:
+        found.append(f"writes do not commit: {checks.cause(now.checked.blockage)}")
+    failed = (probe.address for probe in now.probes if probe.problem and probe.source not in now.silent)
+    if addresses := ", ".join(dict.fromkeys(failed)):
+        found.append(f"clients are not served at {addresses}")
+    return found
+
+
 def missing(report: Report) -> list[str]:
     """Return the lasting faults that make `up` incomplete. A late backup, for example, is transient."""
-    found = []
+    found = refusals(report)
     if any(findings.differences for findings in report.now.findings.values()):
         found.append(f"the members differ; run `galera-swarm check-consistency --stack {report.stack}`")
     if reason := _foreign_repository(report):
@@ -76,7 +87,8 @@ def screens(report: Report, device: Device) -> dict[str, str]:
 
 def main(stack: str, device: Device, *, waits: bool) -> None:
     try:
-        report = (settled if waits else collect)(DeployedStack(stack))
+        deployed = DeployedStack(stack)
+        report = settled(deployed, awaited=refusals) if waits else collect(deployed)
     except ToolError as exc:
         sys.exit(str(exc))
     outcome = {"are_synced": MEMBERS not in report.problems, "missing": missing(report)}

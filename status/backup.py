@@ -1,7 +1,8 @@
 """The backup part of `galera-swarm status`. `VIEW` says how to query each backup agent and show the result.
 
 The subjects (`what`) that are always shown are `backup`, `proof` (the restore test) and `log`. The states
-`late` and `failed` make the stack unhealthy; `none` means that there has been no first success yet.
+`late` and `failed` make the stack unhealthy, and so does `unknown`, where no agent that answers reports on a
+subject. `none` means that there has been no first success yet.
 """
 
 from collections.abc import Sequence
@@ -19,7 +20,8 @@ from tools.terminal.layout import Table
 #: How long an agent may take to answer, in seconds.
 PATIENCE_SECONDS = 15.0
 
-_STYLES = {"late": "red", "failed": "red", "good": "green", "warning": "yellow"}
+_FAILING = ("late", "failed", "unknown")
+_STYLES = {**dict.fromkeys(_FAILING, "red"), "good": "green", "warning": "yellow"}
 _WHAT = ("backup", "proof", "log")
 #: Shown only when an agent reports them.
 _OPTIONAL = ("uploads", "binlog", "cleanup", "clock", "copy", "index", "restore", "space", "password")
@@ -93,7 +95,7 @@ def summary(rows: Sequence[AgentNow]) -> list[Health]:
     found = {report.what: report for report in reports}
     faults = "; ".join(f"{row.server}: {row.fault}" for row in rows if row.fault)
     return [
-        found.get(what, Health(what=what, at=None, state="late", trouble=faults or "no agent reports it"))
+        found.get(what, Health(what=what, at=None, state="unknown", trouble=faults or "no agent reports it"))
         for what in (*_WHAT, *filter(found.__contains__, _OPTIONAL))
     ]
 
@@ -105,7 +107,8 @@ def backup_table(_outputs: Outputs, rows: Sequence[AgentNow]) -> Table:
     for report in summary(rows):
         # The server's clock may be ahead of this machine's.
         age = str(max(now - report.at, timedelta())).partition(".")[0] if report.at else "-"
-        when = f"{report.at:%Y-%m-%d %H:%M:%S}" if report.at else "never" if report.what in _WHAT else "-"
+        is_never = report.what in _WHAT and report.state != "unknown"
+        when = f"{report.at:%Y-%m-%d %H:%M:%S}" if report.at else "never" if is_never else "-"
         state = Text(report.state, style=_STYLES.get(report.state, ""))
         table.add_row(
             _title(report),
@@ -119,7 +122,7 @@ def backup_table(_outputs: Outputs, rows: Sequence[AgentNow]) -> Table:
 
 def _brief(_outputs: Outputs, rows: Sequence[AgentNow]) -> str:
     subjects = summary(rows)
-    if failing := [subject for subject in subjects if subject.state in ("late", "failed")]:
+    if failing := [subject for subject in subjects if subject.state in _FAILING]:
         causes = dict.fromkeys(printable(report.trouble) for report in failing if report.trouble)
         return "; ".join([", ".join(f"{_title(report)} {report.state}" for report in failing), *causes])
     return f"the last is from {subjects[0].at:%Y-%m-%d %H:%M:%S} UTC" if subjects[0].at else "none yet"
@@ -130,9 +133,7 @@ def _title(health: Health) -> str:
 
 
 def _warnings(rows: Sequence[AgentNow]) -> list[str]:
-    troubled = (
-        report for report in summary(rows) if report.trouble and report.state not in ("late", "failed")
-    )
+    troubled = (report for report in summary(rows) if report.trouble and report.state not in _FAILING)
     first = ["the first has not finished"] * (summary(rows)[0].state == "none")
     return [*first, *(f"{_title(report)}: {printable(report.trouble)}" for report in troubled)]
 
@@ -142,7 +143,7 @@ def _awaits_takeover(rows: Sequence[AgentNow]) -> bool:
 
     Only the agent that archives the log reports on it.
     """
-    failing = [health for health in summary(rows) if health.state in ("late", "failed")]
+    failing = [health for health in summary(rows) if health.state in _FAILING]
     reported = [health for row in rows for health in row.health]
     return [(health.what, health in reported) for health in failing] == [("log", False)]
 
@@ -166,5 +167,5 @@ VIEW = View(
         }
         for report in summary(rows)
     },
-    fails=lambda rows: any(report.state in ("late", "failed") for report in summary(rows)),
+    fails=lambda rows: any(report.state in _FAILING for report in summary(rows)),
 )

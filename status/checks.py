@@ -12,7 +12,7 @@ from client.consistency import Difference, Findings
 from providers.containers import require_container
 from providers.ssh import Session
 from services.agent_common.masking import printable
-from services.checks.checks_agent.report import FILE, Report, parse_report
+from services.checks.checks_agent.report import FILE, Blockage, Report, parse_report
 from status.consistency import iso_time, utc_time
 from tools.terminal.device import Text
 
@@ -71,6 +71,11 @@ def problem(report: Report | None) -> str:
     if report and report.blockage:
         return "writes do not commit"
     return "writes cannot be checked" if report and report.blind else ""
+
+
+def cause(blockage: Blockage) -> str:
+    """Return what holds up the writes, in a few words."""
+    return printable(": ".join(filter(None, [blockage.member, blockage.cause])))
 
 
 def lapse(report: Report | None) -> str:

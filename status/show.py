@@ -2,6 +2,7 @@
 
 import json
 import time
+from collections.abc import Callable
 
 from client.members import NO_ANSWER
 from client.stack import DeployedStack
@@ -40,14 +41,19 @@ def show(
     return UNHEALTHY if is_unhealthy else 0
 
 
-def settled(stack: DeployedStack) -> Report:
-    """Return the report once no member is in a passing state, or after a time limit. Raises ToolError."""
+def settled(stack: DeployedStack, awaited: Callable[[Report], list[str]] = lambda _: []) -> Report:
+    """Return the report once no member is in a passing state, or after a time limit. Raises ToolError.
+
+    awaited: lists further faults that may pass, as while a load balancer has not yet checked a member.
+    """
     report = collect(stack)
     # `up` ends with this check, just as the first backup desyncs its member or a slow one rejoins.
     deadline = time.monotonic() + _SILENT_SECONDS
     for _ in range(RECHECKS):
-        passing = (*_PASSING, NO_ANSWER) if time.monotonic() < deadline else _PASSING
-        if not any(member.state.startswith(passing) for member in report.now.members):
+        is_patient = time.monotonic() < deadline
+        passing = (*_PASSING, NO_ANSWER) if is_patient else _PASSING
+        is_due = is_patient and awaited(report) and MEMBERS not in report.problems
+        if not is_due and not any(member.state.startswith(passing) for member in report.now.members):
             break
         time.sleep(1)
         report = collect(stack)

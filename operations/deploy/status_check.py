@@ -2,6 +2,7 @@
 
 Most runs of `up` change nothing, so the status is collected while Pulumi runs. That result is used only if
 Pulumi changed nothing and nothing was wrong; otherwise the status is collected again.
+From the first change on, status/during_up.py also says when writes fail.
 """
 
 import json
@@ -41,6 +42,8 @@ class StatusCheck:
 
     def __init__(self, stack: str, environment: Mapping[str, str]) -> None:
         self._command = python("status.after_up", stack, json.dumps(astuple(device_of())))
+        self._watching = python("status.during_up", stack)
+        self._watcher: subprocess.Popen[bytes] | None = None
         self._environment = dict(environment)
         self._shown: Verdict | None = None
 
@@ -56,14 +59,33 @@ class StatusCheck:
         return self
 
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        self._stop_watching()
         with self._early:
             self._early.kill()
         if isinstance(error, ToolError) and device_of().is_terminal:
             verdict = self._shown or self._ask("--now", stderr=subprocess.DEVNULL)
             error.add_note(verdict.after_error or _UNKNOWN)
 
+    def watch(self) -> None:
+        """Report failing writes from now until `show`. Further calls do nothing."""
+        # Ctrl-C must not reach the child. It ends with its stdin if this process is killed.
+        self._watcher = self._watcher or subprocess.Popen(
+            self._watching,
+            cwd=ROOT,
+            env=self._environment,
+            stdin=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
+
+    def _stop_watching(self) -> None:
+        if self._watcher:
+            with self._watcher:
+                self._watcher.kill()
+
     def show(self, *, is_outdated: bool) -> Verdict:
         """Print the screen, and return the verdict. `is_outdated`: the run has changed the stack."""
+        self._stop_watching()
         verdict = Verdict()
         if not is_outdated:
             output, _ = self._early.communicate()

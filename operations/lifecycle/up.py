@@ -67,9 +67,10 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
             print_message(f"Deploying stack {name}")
 
             def begin() -> None:
-                """Before a change, mark other workstations' states as outdated and silence the alerts."""
+                """Before a change, outdate other workstations' states, silence alerts, and watch writes."""
                 announce()
                 silence.begin()
+                status.watch()
 
             _repair(stack, plan, begin, verbose=verbose)
             try:

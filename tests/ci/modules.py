@@ -384,7 +384,12 @@ MODULES = (
         " providers/refreshes.py providers/engine_request.py",
     ),
     Module("hardening", 16, 25, "status/addresses.py status/faults.py client/declared.py operations/repair/"),
-    Module("preview", 8, 36, "operations/repair/ operations/lifecycle/up.py status/after_up.py"),
+    Module(
+        "preview",
+        8,
+        36,
+        "operations/repair/ operations/lifecycle/up.py status/after_up.py status/during_up.py",
+    ),
     Module("drill", 14, 24, "operations/drill/ commands/drill.py"),
     # The commands of the README.
     Module(

@@ -142,7 +142,10 @@ def test_the_views_and_routines_that_are_reported_for_their_definer_are_those_th
             objects = {
                 "view": (f"{by} {mode} VIEW {name} AS SELECT 1", f"SELECT * FROM {name}"),
                 "procedure": (f"{by} PROCEDURE {name}() {mode} DO 1", f"CALL {name}()"),
-                "function": (f"{by} FUNCTION {name}() RETURNS INT NO SQL {mode} RETURN 1", f"SELECT {name}()"),
+                "function": (
+                    f"{by} FUNCTION {name}() RETURNS INT NO SQL {mode} RETURN 1",
+                    f"SELECT {name}()",
+                ),
             }
             for kind, (create, use) in objects.items():
                 session.query(create)

@@ -98,6 +98,8 @@ def playing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **facts: Any) -> It
     log: list[str] = []
     stack = FakeStack(log, **facts)
 
+    watch = facts.get("watch", lambda: None)
+
     def show(*, is_outdated: bool) -> Verdict:
         log.append("status")
         return Verdict(are_synced=stack.failing != "status", missing=facts.get("missing", ()))
@@ -107,7 +109,7 @@ def playing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **facts: Any) -> It
         monkeypatch.setattr(module, "sandbox", lambda *words: log.append("sandbox " + " ".join(words)))
     monkeypatch.setattr(up.sandbox, "is_ready", lambda _name: facts.get("ready", False))
     monkeypatch.setattr(up.sandbox, "record_ready", lambda _name: None)
-    monkeypatch.setattr(up, "StatusCheck", lambda *_: nullcontext(SimpleNamespace(show=show)))
+    monkeypatch.setattr(up, "StatusCheck", lambda *_: nullcontext(SimpleNamespace(show=show, watch=watch)))
     monkeypatch.setattr(exclusive, "_listed", lambda _stack: [])
     monkeypatch.setattr(environment, "is_local", lambda _name: stack.local)
     monkeypatch.delenv("STACK", raising=False)

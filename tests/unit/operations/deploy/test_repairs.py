@@ -22,6 +22,7 @@ from tests.unit.operations.deploy.fake_stack import playing
 from tools.errors import ToolError
 
 SKIPPED = Plan(unchecked=["server db-3: timed out"])
+SERVING = {"checked": None, "probes": ()}
 RESET = {
     "op": "update",
     "urn": "urn:pulumi:dev::p::pulumi-python:dynamic/galera:DatabaseUser::app",
@@ -56,6 +57,13 @@ def test_repairs_are_shown_before_the_question_and_wait_for_it(monkeypatch, tmp_
     repair.assert_not_called()
 
 
+def test_writes_are_watched_from_the_first_change_on(monkeypatch, tmp_path) -> None:
+    watch = Mock()
+    with playing(monkeypatch, tmp_path, plans=[Plan(), plan_of()], watch=watch):
+        assert (main(["up"]), watch.called) == (0, False)
+        assert (main(["up"]), watch.called) == (0, True)
+
+
 def test_a_fault_that_the_plan_lacks_is_only_reported(monkeypatch, tmp_path) -> None:
     repair = Mock()
     with playing(monkeypatch, tmp_path, plans=[SKIPPED, plan_of(repair)]):
@@ -85,7 +93,7 @@ def test_what_is_left_decides_the_exit_status(monkeypatch, tmp_path, capsys, fac
 
 @pytest.mark.parametrize("differences", [(), ("demo.t",)])
 def test_members_that_differ_are_work_that_is_left(differences) -> None:
-    now = SimpleNamespace(findings={"": SimpleNamespace(differences=differences)}, shown=())
+    now = SimpleNamespace(findings={"": SimpleNamespace(differences=differences)}, shown=(), **SERVING)
     assert len(after_up.missing(Mock(now=now))) == len(differences)
 
 
@@ -95,7 +103,7 @@ def test_members_that_differ_are_work_that_is_left(differences) -> None:
 )
 def test_an_agent_that_does_not_archive_is_asked_for_the_owner(monkeypatch, log, answer, missing) -> None:
     agent = backup.AgentNow(server="db-1", health=backup.read_health(f"backup\t0\tnone\t\nlog\t0\t{log}\t"))
-    now = SimpleNamespace(findings={}, shown=[[agent] * (view is backup.VIEW) for view in VIEWS])
+    now = SimpleNamespace(findings={}, shown=[[agent] * (view is backup.VIEW) for view in VIEWS], **SERVING)
     outputs = {"backup": {"agents": [{"server": "db-1", "service": "backup-1"}]}}
     fake_host = SimpleNamespace(run=lambda *_, **__: SimpleNamespace(stdout=answer))
     monkeypatch.setattr(after_up, "hosts", lambda _: {"db-1": fake_host})
