@@ -17,7 +17,7 @@ from ipaddress import ip_address
 from typing import Any
 
 from components.host import DiskPlan
-from components.preflight import docker_rules, hardware, lost, reach, rules, virtual_ip
+from components.preflight import docker_rules, hardware, images, lost, reach, rules, virtual_ip
 from components.preflight.contact import (
     Contact,
 )
@@ -126,6 +126,9 @@ class Group:
             else:
                 found += self._of_server(server, thorough=thorough)
         found += lost.returned(self.staying, self._settings)
+        found += images.unpullable(
+            [*self._contacts.values()], self._settings, all_on=self._contacts if thorough else self._new
+        )
         if not thorough and not self._new:
             return found
         usable = [

@@ -75,15 +75,20 @@ def _of_paths(
         yield Finding(name, "network", problem, "install ping, and allow ICMP between the servers", True)
 
 
+def sources(server: Contact, registry: str, settings: Settings) -> list[str]:
+    """Return the URLs from which the server's Docker would pull a registry's images, in its order."""
+    own = (server.facts.info.get("RegistryConfig") or {}).get("Mirrors") or ()
+    mirrors = [url.rstrip("/") for url in (*own, *settings.host.registry_mirrors) if registry == HUB]
+    return [*dict.fromkeys(mirrors), f"https://{registry}"]
+
+
 def registries(server: Contact, settings: Settings) -> list[Finding]:
     """Require a connection to the registry, or a mirror, of each image that the server lacks."""
-    info = server.facts.info
-    if info.get("HttpsProxy"):
+    if server.facts.info.get("HttpsProxy"):
         return []
-    mirrors = [*((info.get("RegistryConfig") or {}).get("Mirrors") or ()), *settings.host.registry_mirrors]
     calls = []
     for registry in sorted({split(image)[0] for image in server.facts.all("missing-image")}):
-        urls = [urlsplit(url) for url in (*(mirrors if registry == HUB else ()), f"https://{registry}")]
+        urls = [urlsplit(url) for url in sources(server, registry, settings)]
         ways = [(url.hostname, url.port or (80 if url.scheme == "http" else 443)) for url in urls]
         calls.append(["try_registry", registry, *(part for way in ways for part in way)])
     fix = "give it a route and DNS to there, set host.registryMirrors, or load the images yourself"

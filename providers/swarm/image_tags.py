@@ -12,8 +12,9 @@ import threading
 import urllib.error
 import urllib.parse
 import urllib.request
-from collections.abc import Iterable
-from typing import Any
+from collections.abc import Callable, Iterable
+from functools import partial
+from typing import Any, NamedTuple
 
 #: The timeout for all images together. The check is a courtesy before ordering, not a precondition.
 PATIENCE_SECONDS = 4.0
@@ -27,7 +28,19 @@ _MANIFESTS = ", ".join(
         "application/vnd.docker.distribution.manifest.v2+json",
     ]
 )
-_LONGEST_ANSWER = 1 << 16
+LONGEST_ANSWER = 1 << 16
+
+
+class Reply(NamedTuple):
+    """An HTTP response. challenge: its header WWW-Authenticate."""
+
+    status: int
+    challenge: str
+    body: str
+
+
+#: Sends an HTTP request with this method, URL and headers, and follows no redirect.
+Send = Callable[[str, str, dict[str, str]], Reply]
 
 
 def split(image: str) -> tuple[str, str, str]:
@@ -64,15 +77,19 @@ def missing(images: Iterable[str], patience_seconds: float = PATIENCE_SECONDS) -
 
 def is_missing(address: str, name: str, tag: str, patience_seconds: float = PATIENCE_SECONDS) -> bool:
     """Return whether the registry reports that the tag does not exist; False if it gives no clear answer."""
-    url = f"{address}/v2/{name}/manifests/{tag}"
     try:
-        status, challenge = _head(url, "", patience_seconds)
-        if status == http.client.UNAUTHORIZED:
-            token = _token(address, name, challenge, patience_seconds)
-            status, _ = _head(url, token, patience_seconds) if token else (status, "")
+        return look_up(address, name, tag, partial(_send, seconds=patience_seconds)) == http.client.NOT_FOUND
     except (OSError, http.client.HTTPException, ValueError):
         return False
-    return status == http.client.NOT_FOUND
+
+
+def look_up(address: str, name: str, tag: str, send: Send) -> int:
+    """Return the registry's HTTP status for a tag. Raises ValueError, and whatever `send` raises."""
+    url, headers = f"{address}/v2/{name}/manifests/{tag}", {"Accept": _MANIFESTS}
+    reply = send("HEAD", url, headers)
+    if reply.status == http.client.UNAUTHORIZED and (token := _token(address, name, reply.challenge, send)):
+        reply = send("HEAD", url, {**headers, "Authorization": f"Bearer {token}"})
+    return reply.status
 
 
 class _NoRedirects(urllib.request.HTTPRedirectHandler):
@@ -82,19 +99,17 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
         return None
 
 
-def _head(url: str, token: str, patience_seconds: float) -> tuple[int, str]:
-    request = urllib.request.Request(url, method="HEAD", headers={"Accept": _MANIFESTS})  # noqa: S310
-    if token:
-        request.add_header("Authorization", f"Bearer {token}")
+def _send(method: str, url: str, headers: dict[str, str], *, seconds: float) -> Reply:
+    request = urllib.request.Request(url, method=method, headers=headers)  # noqa: S310
     try:
-        with urllib.request.build_opener(_NoRedirects).open(request, timeout=patience_seconds) as answer:
-            return answer.status, ""
+        with urllib.request.build_opener(_NoRedirects).open(request, timeout=seconds) as answer:
+            return Reply(answer.status, "", answer.read(LONGEST_ANSWER).decode())
     except urllib.error.HTTPError as refusal:
         with refusal:
-            return refusal.code, refusal.headers.get("WWW-Authenticate", "")
+            return Reply(refusal.code, refusal.headers.get("WWW-Authenticate", ""), "")
 
 
-def _token(address: str, name: str, challenge: str, patience_seconds: float) -> str:
+def _token(address: str, name: str, challenge: str, send: Send) -> str:
     """Return an anonymous token; empty if the challenge points outside the registry's domain."""
     parameters = dict(re.findall(r'(\w+)="([^"]*)"', challenge))
     realm = parameters.get("realm", "")
@@ -104,9 +119,7 @@ def _token(address: str, name: str, challenge: str, patience_seconds: float) -> 
         "scope": f"repository:{name}:pull",
         **({"service": parameters["service"]} if "service" in parameters else {}),
     }
-    url = f"{realm}?{urllib.parse.urlencode(query)}"
-    with urllib.request.build_opener(_NoRedirects).open(url, timeout=patience_seconds) as answer:
-        body = json.loads(answer.read(_LONGEST_ANSWER))
+    body = json.loads(send("GET", f"{realm}?{urllib.parse.urlencode(query)}", {}).body)
     return str(body.get("token") or body.get("access_token") or "") if isinstance(body, dict) else ""
 
 
