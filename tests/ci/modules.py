@@ -306,7 +306,13 @@ MODULES = (
     Module("galera_stack/homogeneous_changes", 24, 28, _HOMOGENEOUS, alone=True),
     Module("galera_stack/lost_server", 9, 2, f"{_HOSTS} {_SWARM}", "spine"),
     Module("galera_stack/network_options", 1, 13, "components/overlay_network.py tools/plugins/docker/"),
-    Module("galera_stack/spine", 9, 0, f"{_SWARM} components/galera/ providers/galera/ settings/", "spine"),
+    Module(
+        "galera_stack/spine",
+        9,
+        0,
+        f"{_SWARM} components/galera/ providers/galera/ settings/ services/yaml_limits.py",
+        "spine",
+    ),
     Module(
         "galera_stack/takeover",
         56,

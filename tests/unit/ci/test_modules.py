@@ -44,7 +44,7 @@ def test_every_package_of_the_program_is_covered() -> None:
     services = {
         f"services/{directory.name}"
         for directory in (ROOT / "services").iterdir()
-        if directory.name[0].isalpha()
+        if directory.is_dir() and directory.name[0].isalpha()
     }
     assert [
         package for package in packages | services if not any(p.startswith(f"{package}/") for p in prefixes)
