@@ -24,11 +24,11 @@ _PAUSE_SECONDS = 5
 
 def news(outputs: Outputs, goes_on: Callable[[], bool]) -> Iterator[str]:
     """Poll while `goes_on`, and yield a line whenever writes begin to fail or work again."""
-    told = ""
+    reported = ""
     while goes_on():
         reason = _why_writes_fail(outputs)
-        if reason is not None and reason != told:
-            told = reason
+        if reason is not None and reason != reported:
+            reported = reason
             yield (
                 f"The database does NOT accept writes: {reason}"
                 if reason

@@ -57,7 +57,7 @@ ROUNDS = [
 ]
 
 
-def test_each_change_of_the_writes_is_told_once(monkeypatch) -> None:
+def test_each_change_of_the_writes_is_reported_once(monkeypatch) -> None:
     rounds, now = iter(enumerate(ROUNDS)), SimpleNamespace()
 
     def goes_on() -> bool:
@@ -72,8 +72,8 @@ def test_each_change_of_the_writes_is_told_once(monkeypatch) -> None:
     monkeypatch.setattr(during_up, "connect", lambda *_, **__: nullcontext())
     monkeypatch.setattr(during_up, "query", query)
     monkeypatch.setattr(during_up.checks, "ask_checks", lambda *_: now.report)
-    told = [(now.number, line) for line in during_up.news(FakeCluster().outputs(), goes_on)]
-    assert told == [(number, f"The database {line}") for number, (*_, line) in enumerate(ROUNDS) if line]
+    reported = [(now.number, line) for line in during_up.news(FakeCluster().outputs(), goes_on)]
+    assert reported == [(number, f"The database {line}") for number, (*_, line) in enumerate(ROUNDS) if line]
 
 
 def test_one_watcher_runs_and_ends_with_the_run(monkeypatch) -> None:
