@@ -63,9 +63,10 @@ job_restart_loop() {
 }
 
 # The server goes on if it cannot run notify, and does not repeat the call. Peers and load balancers would then
-# get an outdated state. The codes are EAGAIN, ENOMEM, ENFILE, EMFILE, and those of a shell that cannot fork.
+# get an outdated state. The codes are EAGAIN, ENOMEM, ENFILE, EMFILE, and those of a shell that cannot fork:
+# 2 from dash, and 254 or 126 from bash, which the server logs as 13 (wsrep_utils.cc).
 check_notifications() {
-    ! grep -qE 'Notification command failed: (11|12|23|24|126|254) ' "$log_file" || : >"$run_dir/notification_lost"
+    ! grep -qE 'Notification command failed: (11|12|23|24|2|13|254) ' "$log_file" || : >"$run_dir/notification_lost"
 }
 
 # ---- Nothing below starts a process. ----

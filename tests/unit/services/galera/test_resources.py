@@ -72,7 +72,13 @@ def test_only_a_silent_server_without_a_free_descriptor_is_restarted(
 
 
 @pytest.mark.parametrize(
-    ("failure", "is_restarted"), [("24 (Too many open files)", True), ("1 (Operation not permitted)", False)]
+    ("failure", "is_restarted"),
+    [
+        ("24 (Too many open files)", True),
+        ("13 (Permission denied)", True),
+        ("2 (No such file or directory)", True),
+        ("1 (Operation not permitted)", False),
+    ],
 )
 def test_a_lost_notification_restarts_the_server(member: Shell, failure: str, is_restarted: bool) -> None:
     member.log.write_text(f"{SYNCED}[ERROR] WSREP: Notification command failed: {failure}: notify\n")
