@@ -129,14 +129,17 @@ is_thread_active() { # ID
 # A busy disk that completes requests is slow, not dead. Btrfs has no real device number, so the name is
 # matched too. On LUKS or LVM, the mount shows the mapper's name, and the counters the kernel's (dm-0). The
 # awk program finds the volume's device in mountinfo, and prints from diskstats its completed READS+WRITES,
-# which are kept in disk_before, and its requests in progress (`busy`).
+# which are kept in disk_before, and its requests in progress (`busy`). ZFS and NFS have no row there, so all
+# disks together stand in for them.
 is_disk_active() {
     local before=$disk_before busy
     read -r disk_before busy < <(awk -v at="$data_dir" -v block="$block_dir" '
         NR == FNR { if ($5 == at) { number = $3; name = $(NF - 1); sub(/.*\//, "", name) }; next }
         { alias = $3 }
         alias ~ /^dm-/ { file = block "/" alias "/dm/name"; getline alias <file; close(file) }
-        $1 ":" $2 == number || $3 == name || alias == name { print $4 "+" $8, $12 }' "$proc_dir/self/mountinfo" "$proc_dir/diskstats" 2>/dev/null)
+        $1 ":" $2 == number || $3 == name || alias == name { reads = $4; writes = $8; busy = $12; exit }
+        { reads += $4; writes += $8; busy += $12 }
+        END { printf "%.0f+%.0f %.0f\n", reads, writes, busy }' "$proc_dir/self/mountinfo" "$proc_dir/diskstats" 2>/dev/null)
     [[ $disk_before != "$before" && (${busy:-0} != 0 || -n $waits_for_disk) ]]
 }
 

@@ -34,14 +34,18 @@ class FakeServer:
     writes_every: str = "999"
     peer: str = "applied=20 flow=free"
     galera_state: str = "synced"
+    mount: str = "8:1 / {} rw - ext4 /dev/sda1 rw"
 
 
+ZFS = "0:45 / {} rw - zfs tank/docker rw"
 CASES = {
     "silent": (FakeServer(), True),
     "answers the poll, but not the sample": (FakeServer(own_flow="free"), True),
     "waits for a lock": (FakeServer(thread_state="S"), False),
     "a slow disk wakes the thread": (FakeServer(wakes_every="10"), False),
     "one long sync on a disk that writes": (FakeServer(writes_every="10"), False),
+    "ZFS on a disk that writes": (FakeServer(writes_every="10", mount=ZFS), False),
+    "ZFS on a disk that hangs": (FakeServer(mount=ZFS), True),
     "nobody is ahead": (FakeServer(peer="applied=10 flow=free"), False),
     "all disks hang": (FakeServer(peer="applied=20 flow=mute"), False),
     "a donor": (FakeServer(galera_state="donor"), False),
@@ -53,7 +57,7 @@ def test_only_a_hung_disk_costs_a_restart(shell: Shell, server: FakeServer, is_k
     proc = shell.run_dir / "proc"
     for directory in ("7/task/7", "self"):
         (proc / directory).mkdir(parents=True)
-    (proc / "self/mountinfo").write_text(f"1 1 8:1 / {shell.data} rw - ext4 /dev/sda1 rw\n")
+    (proc / "self/mountinfo").write_text(f"1 1 {server.mount.format(shell.data)}\n")
     (shell.keep / "view").write_text(f"{UUID_A} 5 galera-1,a,b\n")
     files = {"phase": "joining", "status": f"{server.galera_state} yes u", "was_primary": "", "server_pid": 7}
     for name, text in files.items():

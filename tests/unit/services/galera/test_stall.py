@@ -462,8 +462,9 @@ def test_a_member_that_stalls_again_and_again_waits_longer_each_time(shell: Shel
 def test_btrfs_on_a_mapped_device(shell: Shell, tmp_path: Path, name: str, works: str) -> None:
     files = {
         "self/mountinfo": "1 2 0:45 / /v rw - btrfs /dev/mapper/data rw",
-        "diskstats": "253 0 dm-0 9 0 0 0 9 0 0 0 32",
+        "diskstats": "253 0 dm-0 9 0 0 0 9 0 0 0 32\n253 1 dm-1 9 0 0 0 9 0 0 0 0",
         "dm-0/dm/name": name,
+        "dm-1/dm/name": "data",
     }
     for path, text in files.items():
         (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
