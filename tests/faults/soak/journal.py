@@ -99,7 +99,7 @@ class Journal:
         lines = [" ".join(cell.ljust(16) for cell in row).rstrip() for row in rows]
         done = len(PAIRS) - len(self.open_pairs())
         lines.append(f"{done} of {len(PAIRS)} pairs have run, in {len(self.results)} rounds")
-        for area in ("data", "healing", "delay", "locks", "status", "archive"):
+        for area in ("data", "healing", "delay", "locks", "reads", "status", "archive"):
             lines += [
                 f"{area}: round {number} ({result.name} on {result.program}): {text}"
                 for number, result in enumerate(self.results, 1)

@@ -15,6 +15,7 @@ from tests.e2e.pools import LEADER, Pools, create_account, double_holders
 from tests.e2e.stack import ROOT, await_condition
 from tests.faults.soak import absence, checks, sickness
 from tests.faults.soak.activities import ACTIVITIES, Scene, Sign
+from tests.faults.soak.bookings import Bookings
 from tests.faults.soak.clients import TIMEOUT_SECONDS, Clients
 from tests.faults.soak.faults import DATABASE_SERVER, FAULTS, SHORTAGES, undo
 from tests.faults.soak.journal import EXTENTS, Journal, Plan, Result
@@ -70,9 +71,10 @@ class Round:
         print_progress(f"round {self.number}: {self.plan.name}")
         started, clients = time.time(), Clients(self.site.outputs, self.record, self.number)
         create_account(self.site.cluster.endpoints[0], self.site.cluster.password)
-        pools = Pools(balancer_ports(self.site.outputs, "writer"))
+        writers, readers = (balancer_ports(self.site.outputs, port) for port in ("writer", "reader"))
+        pools, bookings = Pools(writers), Bookings(writers, readers, self.site.cluster.password)
         with ThreadPoolExecutor() as pool:
-            with clients.running(), pools.running():
+            with clients.running(), pools.running(), bookings.running():
                 pools.await_commits(pools.locks, PATIENCE_SECONDS)
                 begun, scene = self._await_writes(), Scene(self.site, clients, pool)
                 with scene.held:
@@ -84,6 +86,7 @@ class Round:
                 if healed:
                     self._await_leader(pools)
             self._find("locks", double_holders(pools.tenures))
+            self._find("reads", bookings.findings[:5] if bookings.sellers else ["no seat was sold"])
             if healed:
                 cluster = self.site.cluster
                 self._find("locks", pools.orphans(cluster.endpoints, cluster.password, PATIENCE_SECONDS // 2))
