@@ -14,6 +14,8 @@ from operations.drill.ledger import CLIENT_TIMEOUT_SECONDS
 
 PATIENCE_SECONDS = 30
 """For an answer that has to come; the machine may be busy."""
+MEMBER_NAME = "SET STATEMENT wsrep_sync_wait = 0 FOR SELECT @@wsrep_node_name"
+"""Also answered by a member that applies nothing."""
 
 
 @dataclass(frozen=True)

@@ -40,7 +40,7 @@ wait_until() { # SECONDS CONDITION...
 has_no_long_transaction() {
     [[ -z $(as_supervisor "SET time_zone = SYSTEM; SELECT id FROM information_schema.innodb_trx
         JOIN information_schema.processlist ON id = trx_mysql_thread_id
-        WHERE $(host_condition "$(balancer_host_patterns)") AND trx_started < NOW() - INTERVAL 1 SECOND" 4) ]]
+        WHERE $(spared_user=galera_swarm_agent host_condition %:%) AND trx_started < NOW() - INTERVAL 1 SECOND" 4) ]]
 }
 
 # Load balancers cannot see where a transaction ends, so the former writer closes their sessions. A replica's

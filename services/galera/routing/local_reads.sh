@@ -13,7 +13,7 @@ readonly local_reads_file=$run_dir/local-reads
 # waiting.
 catch_up() {
     local output
-    output=$(as_supervisor "SELECT 'waiting'; SET wsrep_sync_wait = 1; SELECT 'current'" 5)
+    output=$(as_supervisor "SELECT 'waiting'; SET wsrep_sync_wait = 1, wsrep_dirty_reads = OFF; SELECT 'current'" 5)
     [[ $? != 124 && $output != waiting ]] || return 1
     [[ $output != *current ]] || allow_local_reads
 }
@@ -22,8 +22,10 @@ catch_up() {
 allow_local_reads() {
     grep -qsiE '^[^#;]*wsrep.(sync.wait|causal.reads)' "$config_dir/conf.d/50-user.cnf" && return
     : >"$local_reads_file" # This comes first, since a statement may take effect after its client's timeout.
-    as_administrator 'SET GLOBAL wsrep_sync_wait = 0' || :
+    set_sync_wait 0 || :
 }
+
+set_sync_wait() { as_administrator "SET GLOBAL wsrep_sync_wait = $1"; } # VALUE
 
 # Makes new sessions wait again, and returns 0 if local readers remain. After a failure, the next call tries
 # again.
@@ -33,9 +35,10 @@ has_local_readers() {
     server_listens || { rm -f "$local_reads_file" && return 1; }
     if [[ ! -s $local_reads_file ]]; then
         # A session that started just after ours may have copied the old value, so the id is a later one's.
-        as_administrator 'SET GLOBAL wsrep_sync_wait = 1' &&
-            output=$(as_supervisor "SET time_zone = SYSTEM; SELECT CONCAT_WS(' ', CONNECTION_ID(), NOW())") &&
-            [[ -n $output ]] && note "$local_reads_file" "$output" || return 1
+        set_sync_wait 1
+        output=$(as_supervisor "SET time_zone = SYSTEM;
+            SELECT CONCAT_WS(' ', CONNECTION_ID(), NOW()) FROM DUAL WHERE @@global.wsrep_sync_wait")
+        [[ -n $output ]] && note "$local_reads_file" "$output" || return 1
     fi
     output=$(as_supervisor "SELECT COUNT(*) FROM information_schema.processlist WHERE $(local_reader_condition)")
     [[ $output != 0 ]] || rm -f "$local_reads_file"
@@ -47,7 +50,7 @@ local_reader_condition() {
     local last
     read -r last _ <<<"$(noted "$local_reads_file" 0)"
     printf "(id < %d AND host LIKE '%%:%%' AND host NOT LIKE '127.0.0.1:%%' AND user <> 'galera_swarm_agent'
-        AND command <> 'Binlog Dump')" "$last"
+        AND command NOT LIKE 'Binlog Dump%%')" "$last"
 }
 
 # Spares a transaction that began before the handover, since it reads from its snapshot anyway. The dirty

@@ -53,12 +53,11 @@ default_options() {
 
 # The performance schema tells init_file_option the name of a client's program, in about 2 MB. With
 # queryStatistics it has statement digests too. Every other instrument costs time and memory. A user who
-# configures it without that key gets MariaDB's own sizes.
+# switches it on without that key gets MariaDB's own sizes.
 performance_schema_options() {
-    printf 'performance_schema=ON\n'
     if [[ -n ${GALERA_QUERY_STATISTICS-} ]]; then
         printf 'performance_schema%s\n' '_instrument=%=OFF' '_instrument=statement/%=ON' _digests_size=2000
-    elif grep -qsiE '^[^#;]*performance.schema' "$config_dir/conf.d/50-user.cnf"; then
+    elif grep -qsiE '^\s*(loose.)?performance.schema\s*(=\s*.?(on|1|true).?)?\s*(#.*)?$' "$config_dir/conf.d/50-user.cnf"; then
         return 0
     else
         printf 'performance_schema%s\n' '_instrument=%=OFF' _digests_size=0 _max_statement_stack=1 \
@@ -70,14 +69,14 @@ performance_schema_options() {
         _max_{file_handles,table_handles,table_lock_stat,index_stat,metadata_locks}=0
 }
 
-# Prints the option that lets dumps and the metrics exporter read without waiting for other members' commits.
-# A dump would wait for the appliers that its own locks block, and the exporter must report a stalled member.
+# Prints the option that lets dumps and our monitors read without waiting for other members' commits.
+# A dump would wait for the appliers that its own locks block, and a monitor must report a stalled member.
 # The user's init_connect runs afterwards. Ours is a SET, which also works without quorum or with an expired
 # password. MariaDB skips init_connect for accounts with CONNECTION ADMIN.
 init_file_option() {
     cat >"$run_dir/init.sql" <<-'SQL' && printf -- --init-file=%s "$run_dir/init.sql"
 		SET SESSION sql_mode = '';
-		SET GLOBAL init_connect = CONCAT_WS('; ', CONCAT('SET wsrep_sync_wait = IF(USER() LIKE ''swarm_monitoring@%'' OR EXISTS ',
+		SET GLOBAL init_connect = CONCAT_WS('; ', CONCAT('SET wsrep_sync_wait = IF(USER() REGEXP ''^(swarm_monitoring|galera_swarm_monitor)@'' OR EXISTS ',
 		    '(SELECT 1 FROM performance_schema.session_account_connect_attrs WHERE processlist_id = CONNECTION_ID() ',
 		    'AND attr_name = ''program_name'' AND attr_value IN (''mysqldump'', ''mydumper'')), 0, @@wsrep_sync_wait)'),
 		    IF(LENGTH(@@init_connect), @@init_connect, NULL));
@@ -86,7 +85,7 @@ init_file_option() {
 
 # These functions print options that override the user's, in addition to those of all flavors. The listed
 # directories are not databases.
-server_options() { printf '%s\n' ignore_db_dirs=.galera-swarm ignore_db_dirs=lost+found "extra_port=$extra_port"; }
+server_options() { printf '%s\n' ignore_db_dirs=.galera-swarm ignore_db_dirs=lost+found "extra_port=$extra_port" performance_schema=ON; }
 cluster_options() { printf '%s\n' wsrep_on=ON; }
 transfer_options() { printf '%s\n' wsrep_sst_method=galera_swarm wsrep_sst_auth=mysql:; }
 # From 11.4 on, the donor's mariadb-backup would refuse its own server once the certificate has expired.

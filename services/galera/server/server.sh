@@ -43,12 +43,15 @@ set_provider_options() { # 'NAME=VALUE ...' [STATEMENT]
     as_administrator "$plain${2-}" || as_administrator "$for_plugin${2-}"
 }
 
-# Runs statements that need more privileges than as_supervisor has.
+# Runs statements that need more privileges than as_supervisor has. Root may be locked or have a new password.
 as_administrator() { # STATEMENTS
-    local client login=$run_dir/administrator.$BASHPID.cnf status
-    client=$(program mariadb mysql) && client_config "$login" root "$secrets_dir/galera_root_password" "$(monitor_options)" || return 1
-    timeout 2 "$client" --defaults-file="$login" -e "$1" 2>/dev/null
-    status=$?
+    local client login=$run_dir/administrator.$BASHPID.cnf user error status=1
+    client=$(program mariadb mysql) || return 1
+    for user in root galera_swarm_agent; do
+        client_config "$login" "$user" "$secrets_dir/galera_root_password" "$(monitor_options)" || break
+        error=$(timeout 2 "$client" --defaults-file="$login" -e "$1" 2>&1) && status=0
+        [[ $error == *ERROR* ]] || break
+    done
     rm -f "$login"
     return "$status"
 }

@@ -7,19 +7,18 @@
 # one is known, and `flow` is "mute" if the server did not answer the last health poll.
 
 : "${proc_dir:=/proc}" "${block_dir:=/sys/block}"
-# These patterns are for a statement in upper case. The client prints a newline as \n. A local statement
-# delays other commits only while it commits. Any other may be replicated as DDL is: no transaction commits
-# from its start to its end, however long it waits for a lock.
-readonly read_statement='^([ (]|\\[NT])*(SELECT|SHOW|WITH)'
-readonly local_statement='^([ (]|\\[NT]|/\*.*\*/)*(SELECT|SHOW|WITH|INSERT|REPLACE|UPDATE|DELETE|LOAD|LOCK|HANDLER|CHECK|CALL|DO|SET|BEGIN'\
-'|BACKUP|FLUSH.*(LOCAL|READ LOCK|EXPORT)|(CREATE|DROP)( OR REPLACE)? TEMPORARY)'
-readonly ddl_statement='^([ ]|\\[NT]|/\*.*\*/)*(ALTER|CREATE|DROP|OPTIMIZE|REPAIR|TRUNCATE)'
+# These patterns are for a statement in upper case. The client prints a newline as \n. A transaction's start
+# counts as a read, since it waits for the appliers as reads do. Nothing commits from the start of DDL to its
+# end, however long it waits for a lock.
+readonly statement_start='^([ (]|\\[NT]|/\*([^*]|\*[^/])*\*/|(--|#)[^\]*\\N|SET STATEMENT .* FOR )*'
+readonly read_statement=$statement_start'(SELECT|SHOW|WITH|CHECKSUM|START TRANSACTION|BEGIN( WORK)? *$)'
+readonly ddl_statement=$statement_start'(ALTER|CREATE|DROP|OPTIMIZE|REPAIR|TRUNCATE|RENAME|ANALYZE TABLE)'
 
 # Returns 0 if the server has worked on a transaction since the last sample, 1 if not, and 2 if that is
-# unknown. It sets cause. The functions that it calls share its locals runs_ddl, waits_for_disk and tasks, the
-# server's threads in /proc.
+# unknown. It sets cause. The functions that it calls share its locals waits_for_disk and tasks, the server's
+# threads in /proc.
 sample_activity() {
-    local result thread working="" waits_for_disk="" runs_ddl=""
+    local result thread working="" waits_for_disk=""
     read_note "$run_dir/server_pid"
     local tasks=$proc_dir/$result/task
     find_threads || return 2
@@ -47,13 +46,14 @@ is_out_of_space() { [[ -n $(room_left 1024) ]]; }
 
 # Finds the appliers and the sessions that may block them: DDL and large commits run in the client's thread.
 # The first statement needs no temporary file, so it works on a full disk. It returns 1 if the server was too
-# slow. It sets runs_ddl if DDL is running, and these locals of examine_stall (stall.sh):
+# slow. It sets these locals of examine_stall (stall.sh):
 #   cause           what the server seems to wait for: disk-full, stalled-lock, or stalled if that is unknown
 #   threads         the kernel's ids of those threads, if the server reports them; if empty, all are sampled
 #   sampled_seqno   the seqno of the last commit
 #   desynced        not empty if wsrep_local_state is 2 (Donor/Desynced), as during a backup or an SST
 #   queue_length    the length of the receive queue
 #   has_commits     not empty if a client's write is under way, and does not wait for a table's lock
+#   runs_ddl        not empty if DDL is running
 #   ddl_waits       not empty if a client's DDL waits for a lock, and no other DDL is running
 #   since_dump      the samples since a query of mariadb-dump or mydumper was seen
 # If the last poll got no answer (flow=mute), the status is not queried, so sampled_seqno, desynced and
@@ -62,7 +62,7 @@ find_threads() {
     local id user command seconds state statement has_status=""
     local query="SHOW PROCESSLIST; SELECT 'thread', CONCAT(id, ':', tid) FROM information_schema.processlist"
     local -A counts=()
-    cause=stalled threads="" has_commits="" ddl_waits="" since_dump=$((${since_dump:-0} + 1))
+    cause=stalled threads="" has_commits="" runs_ddl="" ddl_waits="" since_dump=$((${since_dump:-0} + 1))
     [[ $flow == mute ]] || query+="; SHOW GLOBAL STATUS
         WHERE Variable_name IN ('wsrep_last_committed', 'wsrep_local_state', 'wsrep_local_recv_queue')"
     # Three kinds of rows arrive: sessions, whose id is a number; "thread SESSION:TID"; and status variables.
@@ -99,14 +99,15 @@ classify_session() {
     'system user:Waiting for '*lock | 'system user:Waiting '*isolation | 'system user:Waiting '*flush)
         [[ $cause == disk-full ]] || cause=stalled-lock
         ;;
-    *':Waiting for '*lock | *':Waiting for '*flush) [[ $statement =~ $local_statement ]] || ddl_waits=yes ;;
+    *':Waiting for '*lock | *':Waiting for '*flush) ! is_replicated_ddl || ddl_waits=yes ;;
     'system user:'* | galera_swarm_agent:*) ;;
     *) [[ $command != @(Query|Execute|Killed) ]] || has_commits=yes ;;
     esac
-    # CREATE TABLE ... SELECT is a transaction, which sends data and commits.
-    [[ $state == @(Waiting*|Sending data|Commit|Query end|Freeing items) || $statement =~ $local_statement ||
-        ! $statement =~ $ddl_statement ]] || runs_ddl=yes
+    [[ $state == @(Waiting*|Sending data|Commit|Query end|Freeing items) ]] || ! is_replicated_ddl || runs_ddl=yes
 }
+
+# CREATE TABLE ... SELECT is a transaction. If the process list cuts its text, its states give it away.
+is_replicated_ddl() { [[ $statement =~ $ddl_statement && $statement != *' TEMPORARY '* && $statement != *' TABLE '*[\ \(]'SELECT '* ]]; }
 
 # An idle thread wakes about once a second, for microseconds. A thread starved of CPU is runnable in every
 # sample. This sets waits_for_disk if the thread waits for the disk. A thread is active if, since the last

@@ -35,10 +35,15 @@ tolerate_lock() {
         kill_lock_holders "because $limit"
         return 0
     fi
-    [[ -e $run_dir/locked ]] || printf %s "$was_writer" >"$run_dir/locked"
-    record_stall 404 tolerated
+    record_lock
     # If the lock turns out to be something else, the usual steps start from the first.
     [[ $flow == pausing ]] || idle=$samples_to_leave_pool
+}
+
+# Turns new readers away, and lets the writer keep its role.
+record_lock() {
+    [[ -e $run_dir/locked ]] || printf %s "$was_writer" >"$run_dir/locked"
+    record_stall 404 tolerated
 }
 
 # Returns 0 if the stall looks like a client's lock that may stay.

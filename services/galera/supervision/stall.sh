@@ -82,7 +82,7 @@ reset_backlog_if_full() { ! is_out_of_space || rm -f "$run_dir/in_step"; }
 examine_stall() { # POSITION
     local lock polled_seqno flow backlog idle=0 cause="" status="" disk_before="" threads="" position=$1 sampled_seqno=$1 desynced=""
     local ahead="" applying=0 paused=0 leaving=0 responding=0 peers=0
-    local has_commits="" ddl_waits="" queue_length=0 since_dump=$samples_behind_lock lock_samples=0 rounds_without_applier=0 has_killed_sessions=""
+    local has_commits="" runs_ddl="" ddl_waits="" queue_length=0 since_dump=$samples_behind_lock lock_samples=0 rounds_without_applier=0 has_killed_sessions=""
     local was_writer=""
     [[ ! -e $claim_file ]] || was_writer=yes
     local -A cpu_time_of=() switches_of=() was_runnable=()
@@ -104,11 +104,14 @@ examine_stall() { # POSITION
         esac
         is_position_unchanged || break
         relax_flow_control
-        # Work alone does not clear a recorded stall: this member would take the writer role back too soon.
+        # Only DDL that has begun clears a recorded stall. Other work may come from any session, and this
+        # member would take the writer role back too soon.
         if ((idle)); then
             handle_stall || break
         elif [[ $flow == mute ]]; then
             break # Its position is unknown, so nothing else would end the loop.
+        elif [[ -n $runs_ddl ]]; then
+            clear_stall
         fi
     done
     clear_stall
@@ -135,7 +138,7 @@ handle_stall() {
     if is_deadlocked; then
         was_behind=yes
     elif [[ -z $ahead && $flow != pausing && $cause != disk-full ]]; then
-        ((responding < peers)) || note "$run_dir/in_step" "$backlog"
+        ((responding < peers)) || [[ -n $ddl_waits ]] || note "$run_dir/in_step" "$backlog"
         return 1
     fi
     ((idle >= samples_to_leave_pool)) || return 0
@@ -168,7 +171,13 @@ unblock_cluster() {
     local grace=$samples_while_harmless
     [[ $cause != stalled-lock ]] || grace=$samples_behind_lock
     [[ $flow != @(pausing|mute) && -z $has_commits$ddl_waits ]] || grace=0
-    if [[ $cause == disk-full ]] || ((idle >= samples_to_restart)); then record_stall 503; else record_stall 404; fi
+    if [[ $cause == disk-full ]] || ((idle >= samples_to_restart)); then
+        record_stall 503
+    elif [[ -n $ddl_waits ]]; then
+        record_lock # No member could become the writer before the end of that DDL.
+    else
+        record_stall 404
+    fi
     if [[ $cause == disk-full ]] || ((idle >= grace + samples_to_restart)); then
         ! restart_stalled_server
     elif [[ $cause == stalled-lock ]] && ((idle >= grace + samples_to_end_sessions)); then

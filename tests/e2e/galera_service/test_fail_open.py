@@ -13,7 +13,7 @@ from operations.drill.ledger import is_alive
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.fake_ssh import FakeServer
 from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, RUN_DIR, Members, docker, eventually
-from tests.e2e.ledger import ask, connect
+from tests.e2e.ledger import MEMBER_NAME, ask, connect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -78,7 +78,7 @@ def test_a_reader_that_is_far_behind_leaves_the_pool(balancers: Balancers) -> No
     reader = replace(balancers.endpoints[0], port=6447)
 
     def readers() -> set[str]:
-        return {str(ask(reader, members.password, "SELECT @@wsrep_node_name")[0][0]) for _ in range(6)}
+        return {str(ask(reader, members.password, MEMBER_NAME)[0][0]) for _ in range(6)}
 
     eventually("galera-3 in the pool", lambda: "galera-3" in readers())
     with members.connection(3, 60) as dump, members.connection(1, 60) as writer:

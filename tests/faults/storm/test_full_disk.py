@@ -15,7 +15,7 @@ from settings.model.backup import Backup
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import Members, eventually
 from tests.e2e.galera_service.small_disks import fill, make_room, small_disks
-from tests.e2e.ledger import Endpoint, Ledger, ask
+from tests.e2e.ledger import MEMBER_NAME, Endpoint, Ledger, ask
 from tests.faults.storm.supervised import NUMBERS
 
 pytestmark = [pytest.mark.faults, pytest.mark.timeout(900)]
@@ -41,7 +41,7 @@ def stale_seconds(balancers: Balancers, n: int) -> float:
         if (seen := members.status(n).get("wsrep_last_committed", position)) != position:
             position, moved = seen, time.monotonic()
         with contextlib.suppress(pymysql.Error):
-            if ask(readers, members.password, "SELECT @@wsrep_node_name", 3) == [(f"galera-{n}",)]:
+            if ask(readers, members.password, MEMBER_NAME, 3) == [(f"galera-{n}",)]:
                 reached = time.monotonic()
         time.sleep(0.05)
     assert time.monotonic() - reached > 2, "it is still in the reader pool"

@@ -21,7 +21,8 @@ step=0
 pause() { [[ $1 != "$stall_interval" ]] || ((step + 1 < ${#left[@]} && ++step)); }
 sample_activity() {
     cause=${left[step]} desynced=${is_desynced-} has_commits=${is_committing-}
-    ddl_waits=${is_ddl_waiting-} queue_length=${queue-0} since_dump=${dump_seen-999}
+    runs_ddl=${is_ddl_running-} ddl_waits=${is_ddl_waiting-}
+    queue_length=${queue-0} since_dump=${dump_seen-999}
     [[ $cause != late ]] || return 2
     [[ $cause == work ]]
 }
@@ -165,17 +166,17 @@ def test_a_clients_lock_is_tolerated(member: Shell, samples: str, facts: dict[st
 
 
 COMMITS, DDL = {"is_committing": "yes"}, {"is_ddl_waiting": "yes"}
-SESSIONS = "2: 404 stalled-lock, 5: sessions, 6: sessions, 7: 503 stalled-lock"
+SESSIONS = "5: sessions, 6: sessions, 7: 503 stalled-lock"
 
 
 @pytest.mark.parametrize(
     ("samples", "others", "facts", "done"),
     [
-        (LOCKED * 2, [AHEAD, AHEAD], COMMITS, f"{SESSIONS}, 7: kill"),
-        (LOCKED * 2, [AHEAD, AHEAD], DDL, f"{SESSIONS}, 7: kill"),
+        (LOCKED * 2, [AHEAD, AHEAD], COMMITS, f"2: 404 stalled-lock, {SESSIONS}, 7: kill"),
+        (LOCKED * 2, [AHEAD, AHEAD], DDL, f"{TOLERATED}, {SESSIONS}, 7: kill"),
         (HANGS, [AHEAD, AHEAD], COMMITS, RESTART),
-        (LOCKED * 2, [], COMMITS | DDL, f"{SESSIONS}, 7: kill"),
-        ("stalled-lock " * 7, [STALLED, STALLED], COMMITS | DDL, SESSIONS),
+        (LOCKED * 2, [], COMMITS | DDL, f"{TOLERATED}, {SESSIONS}, 7: kill"),
+        ("stalled-lock " * 7, [STALLED, STALLED], COMMITS | DDL, f"{TOLERATED}, {SESSIONS}"),
         (LOCKED * 2, [], DDL, ""),
         (LOCKED * 2, [], COMMITS, ""),
     ],
@@ -187,11 +188,14 @@ def test_waiting_writes_get_no_grace_period_although_no_peer_is_paused(
     assert examined(member, samples, "free", *others, **facts) == done
 
 
-def test_a_stall_stays_recorded_until_the_position_advances(member: Shell) -> None:
+@pytest.mark.parametrize(("ddl", "cleared"), [("", 5), ("yes", 3)])
+def test_a_stall_stays_recorded_until_ddl_runs_or_the_position_advances(
+    member: Shell, ddl: str, cleared: int
+) -> None:
     shows = 'report() { echo "$step: $1"; }; examine_stall 10'
     script = "survey_peers() { ahead=p0; }; " + EXAMINE.replace("examine_stall 10", shows)
-    output = member.run(script, samples="stalled stalled work work work", own_flow="free")
-    assert output.splitlines() == ["2: 404 stalled", "5: applying"]
+    output = member.run(script, samples="stalled stalled work work work", own_flow="free", is_ddl_running=ddl)
+    assert output.splitlines() == ["2: 404 stalled", f"{cleared}: applying"]
 
 
 @pytest.mark.parametrize(
@@ -345,6 +349,11 @@ def test_a_schema_change_may_wait_for_threads_that_work_for_it(
         ("DROP TABLE a", "app", "copy to tmp table", "ALTER TABLE a", "works"),
         ("DROP TABLE a", "app", "Collecting statistics", "ANALYZE TABLE a", "works"),
         ("DROP TABLE a", "app", "Updating", "UPDATE b", "works"),
+        ("SET STATEMENT lock_wait_timeout = 5 FOR ALTER", "app", "Sending data", "SELECT 1", "stalled-lock"),
+        ("-- m\\nALTER TABLE a", "app", "Sending data", "/* x */ SELECT 1", "stalled-lock"),
+        ("DESCRIBE a", "app", "starting", "BEGIN", "stalled"),
+        ("/* a comment that is cut", "app", "starting", "START TRANSACTION", "stalled"),
+        ("CREATE TABLE c AS SELECT * FROM a", "app", "Sending data", "SELECT 1", "stalled"),
         ("INSERT INTO a", "app", "Sending data", "SELECT 1", "stalled"),
         ("FLUSH TABLES WITH READ LOCK", "app", "Sending data", "SELECT 1", "stalled"),
     ],
