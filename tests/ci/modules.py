@@ -71,7 +71,16 @@ _STANDBY = "components/replication.py providers/replication.py operations/replic
 _PRIMARY = " ".join(f"services/replication/replication_agent/{name}" for name in ("gtids", "last_copy"))
 _COPY = " ".join(
     f"services/replication/replication_agent/{name}"
-    for name in ("catalog", "compare", "copying", "definitions", "schema_changes", "snapshot", "wire")
+    for name in (
+        "catalog",
+        "compare",
+        "copying",
+        "definitions",
+        "frozen",
+        "schema_changes",
+        "snapshot",
+        "wire",
+    )
 )
 _MANAGED = " ".join(f"services/replication/replication_agent/{name}" for name in ("fence", "snapshot"))
 _COMPOSE = (

@@ -18,6 +18,7 @@ from .catalog import Name
 from .checks_facts import TYPES, UNREADABLE, Cluster, readable
 from .checks_statements import Shape
 from .errors import SqlError
+from .frozen import convertible
 from .grants import ALL
 from .server import SYSTEM_DATABASES, Server, user_databases
 from .statements import words
@@ -127,7 +128,7 @@ class _Reader:
         schema, cluster = self.schema, self.cluster
         for database, collation in self.rows("schemata", "schema_name", "default_collation_name"):
             self.collation(collation, database)
-        tables = set()
+        tables, converted = set(), convertible(self.source, sorted(self.databases))
         columns = "table_name, table_type, engine, table_collation, create_options"
         for database, table, kind, engine, collation, options in self.rows("tables", "table_schema", columns):
             name = _named(database, table)
@@ -135,7 +136,7 @@ class _Reader:
                 continue
             schema.shapes[name] = Shape(name=Name(database, table), is_versioned=kind == "SYSTEM VERSIONED")
             self.collation(collation, name)
-            if engine != "InnoDB":
+            if engine != "InnoDB" and Name(database, table) not in converted:
                 _add(schema.engines, engine or "an unavailable engine", name)
             options = (options or "").upper().replace("`", "").replace("'", "").replace('"', "")
             if "ENCRYPTION=Y" in options or ("ENCRYPTED=YES" in options and not cluster.can_encrypt):

@@ -19,10 +19,11 @@ from services.agent_common.row_hash import hashed_value, sum_of_rows
 from .catalog import END_OF_TIME, Catalog, Column, Item, Name, Table, quoted_bytes, read_catalog
 from .definitions import Definitions, Part, read_parts
 from .errors import SqlError, excerpt
+from .frozen import Frozen
 from .position import Position
 from .schema_changes import changed_before, changes_between
 from .server import Server
-from .snapshot import allow_releasing, begin_reading, locate_snapshot, log_end, release_tables
+from .snapshot import allow_releasing, begin_reading, log_end, release_tables
 from .wire import interrupt
 
 _AGAIN = "run the comparison again"
@@ -80,12 +81,12 @@ def compare(
     `resume` is called once, also after a failure. It must not use `member`, which is in a transaction then.
     others: the other members.
     """
-    members = [member, *others]
+    members, frozen = [member, *others], Frozen(_whole_checksum)
     try:
         try:
             for server in (source, *members):
                 allow_releasing(server)
-            position, start = locate_snapshot(source, databases)
+            position, start = frozen.locate_snapshot(source, databases, only)
             theirs, listed_at = _read_side(source, databases), log_end(source)
             catch_up(position)
             for server in members:
@@ -103,7 +104,8 @@ def compare(
         with ThreadPoolExecutor(len(members)) as pool:
             for number, name in enumerate(names, start=1):
                 progress(f"comparing {name} ({number} of {len(names)})")
-                _compare_rows(pool, name, theirs, ours, findings[Item("TABLE", name)])
+                known = frozen.get(theirs.catalog.tables[name])
+                _compare_rows(pool, name, theirs, ours, findings[Item("TABLE", name)], known=known)
                 read_at[name] = log_end(source)  # DDL reaches the members only through that log
         for server in members:
             server.rows("ROLLBACK")
@@ -148,6 +150,15 @@ def checksum_query(table: Table, names: Sequence[str]) -> str:
     """Return the number of rows and the sum of their hashes, over these columns."""
     columns = {column.name: column for column in table.columns}
     return f"SELECT COUNT(*), {sum_of_rows(_hashed(columns[name]) for name in names)} FROM {table.every_row}"
+
+
+def _stored(table: Table) -> list[str]:
+    return [column.name for column in table.columns if column.role != "VIRTUAL"]
+
+
+def _whole_checksum(source: Server, table: Table) -> tuple[int, int]:
+    ((rows, total),) = source.rows(checksum_query(table, _stored(table)))
+    return int(rows), int(total or 0)
 
 
 def _hashed(column: Column) -> str:
@@ -217,27 +228,33 @@ def _unequal_parts(
 
 
 def _compare_rows(
-    pool: ThreadPoolExecutor, name: Name, theirs: _Side, ours: Sequence[_Side], finding: _Finding
+    pool: ThreadPoolExecutor,
+    name: Name,
+    theirs: _Side,
+    ours: Sequence[_Side],
+    finding: _Finding,
+    *,
+    known: tuple[int, int] | None,
 ) -> None:
-    """Compares checksums on all servers at once, over the columns that all have."""
+    """Compares checksums on all servers at once, over the columns that all have.
+
+    known: the source's checksum of a table that its snapshot does not cover.
+    """
     table, sides = theirs.catalog.tables[name], [side for side in ours if name in side.catalog.tables]
     if not sides:
         return
-    if table.engine != "InnoDB":
+    present = [{column.name for column in side.catalog.tables[name].columns} for side in sides]
+    common = [column for column in _stored(table) if all(column in names for names in present)]
+    known = known if common == _stored(table) else None
+    if table.engine != "InnoDB" and not known:
         finding.doubt = ", because only InnoDB tables have a snapshot"
         return
-    present = [{column.name for column in side.catalog.tables[name].columns} for side in sides]
-    common = [
-        column.name
-        for column in table.columns
-        if column.role != "VIRTUAL" and all(column.name in names for names in present)
-    ]
     running = [
         pool.submit(_checksum, side.server, checksum_query(side.catalog.tables[name], common))
         for side in sides
     ]
     try:
-        expected = _checksum(theirs.server, checksum_query(table, common))
+        expected = known or _checksum(theirs.server, checksum_query(table, common))
         results = [future.result() for future in running]
     except BaseException:
         for other in sides:

@@ -22,10 +22,11 @@ from .catalog import Catalog, Name, Table, narrowed, read_catalog
 from .copying_rows import Batch, Loader, batches, check_table, needs_order, select_rows
 from .copying_schema import Builder, read_definitions
 from .errors import ReplicationError, SqlError, excerpt
+from .frozen import Frozen
 from .position import Position
 from .schema_changes import Changes, Statement, changed_before, changes_between
 from .server import Connect, Server
-from .snapshot import Coordinates, allow_releasing, locate_snapshot, log_end, release_tables
+from .snapshot import Coordinates, allow_releasing, log_end, release_tables
 from .statements import decoded
 from .wire import interrupt, keep_alive, raw_rows
 from .zones import read_zones
@@ -150,6 +151,7 @@ class _Copy:
         self._locked: list[Name] = []
         """The source's tables on which the snapshot holds a metadata lock."""
         self._unread: frozenset[Name] = frozenset()
+        self._frozen: Frozen[list[bytes]]
         self.progress = Progress(0, 0, "")
         self.position: Position | None = None
 
@@ -160,7 +162,10 @@ class _Copy:
         """
         source, member = self._open_source(), self._open_member()
         can_release = allow_releasing(source)
-        position, start = locate_snapshot(source, databases)
+        self._frozen = Frozen(partial(_all_rows, member))
+        position, start = self._frozen.locate_snapshot(
+            source, databases, lambda name: not selection or name in selection.names
+        )
         self._workers.start(partial(self._watch, start))
         catalog = read_catalog(source, databases)
         for absent in set(databases) - set(catalog.databases):
@@ -170,7 +175,7 @@ class _Copy:
             raise ReplicationError(message)
         catalog = narrowed(source, catalog, selection.names) if selection else catalog
         for table in catalog.tables.values():
-            check_table(table, member)
+            check_table(table, member, is_frozen=self._frozen.get(table) is not None)
         zones = read_zones(source, member)
         definitions = read_definitions(source, catalog, zones)
         builder = Builder(
@@ -234,7 +239,8 @@ class _Copy:
         queued, done, before = 0, 0, self.progress
         label = ".".join(table.name)
         self.progress = Progress(before.done_bytes, before.total_bytes, label)
-        for batch in batches(table, raw_rows(source, select), own.packet):
+        frozen = self._frozen.get(table)
+        for batch in batches(table, raw_rows(source, select) if frozen is None else frozen, own.packet):
             if batch.large or needs_order(table):
                 own.load(batch)
             else:
@@ -281,11 +287,19 @@ class _Copy:
                 start, due = end, time.monotonic() + _LOG_SECONDS
 
 
+def _all_rows(member: Server, source: Server, table: Table) -> list[bytes]:
+    source.rows("SET SESSION character_set_results = binary")
+    rows = list(map(bytes, raw_rows(source, select_rows(table, member))))
+    source.rows("SET SESSION character_set_results = utf8mb4")
+    return rows
+
+
 def _empty_tables(source: Server, catalog: Catalog) -> list[Name]:
     """Return the tables without rows. They are read first, since jobs often recreate scratch tables."""
     found = []
     for table in catalog.tables.values():
-        if table.size <= _ONE_PAGE and not source.rows(f"SELECT 1 FROM {table.every_row} LIMIT 1"):
+        is_small = table.engine == "InnoDB" and table.size <= _ONE_PAGE
+        if is_small and not source.rows(f"SELECT 1 FROM {table.every_row} LIMIT 1"):
             found.append(table.name)
     return found
 

@@ -94,9 +94,9 @@ def needs_order(table: Table) -> bool:
     return bool(row_order(column.name for column in table.columns))
 
 
-def check_table(table: Table, member: Server) -> None:
-    """Raises ReplicationError if its rows cannot be copied exactly."""
-    if table.engine != "InnoDB":
+def check_table(table: Table, member: Server, *, is_frozen: bool = False) -> None:
+    """Raises ReplicationError if its rows cannot be copied exactly. is_frozen: they have been read."""
+    if table.engine != "InnoDB" and not is_frozen:
         problem = f"has no consistent snapshot (engine {table.engine or 'unknown'}); convert it to InnoDB"
     elif any(column.role == "ROW END" and column.kind != "timestamp" for column in table.columns):
         problem = "is versioned by transaction IDs, which mean nothing on another server; use timestamps"

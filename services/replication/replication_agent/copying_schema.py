@@ -8,6 +8,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
+from services.agent_common.engines import with_innodb
 from services.agent_common.exact import exact_defaults, in_cluster_zone
 from services.agent_common.quoting import identifier
 
@@ -85,9 +86,9 @@ def _read(source: Server, item: Item) -> Definition:
         afterwards = _sequence_value(source, item.name) if item.kind == "SEQUENCE" else []
         text = next(value for key, value in shown.items() if key.startswith(("Create ", "SQL Original")))
         if item.kind == "TABLE" and source.is_mysql:
-            text = for_mariadb(text)
+            text = with_innodb(for_mariadb(text))
         elif item.kind == "TABLE":
-            text = _with_exact_defaults(source, item.name, text)
+            text = with_innodb(_with_exact_defaults(source, item.name, text))
     except SqlError as exc:
         message = f"cannot read the definition of {item} ({exc}); repair or drop it on the source"
         raise SqlError(message, exc.code) from exc

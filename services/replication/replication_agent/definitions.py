@@ -11,6 +11,7 @@ from typing import NamedTuple
 from services.agent_common.quoting import identifier
 
 from .catalog import Catalog, Item, Name, rows_of
+from .frozen import ENGINES
 from .server import Server
 
 
@@ -56,7 +57,12 @@ _OF_CONSTRAINT = _OF_TABLE | {"database": "constraint_schema", "part": "constrai
 _RULES = "REPLACE(update_rule, 'NO ACTION', 'RESTRICT'), REPLACE(delete_rule, 'NO ACTION', 'RESTRICT')"
 _VIEWS = (
     _View("schemata", "schema_name", "'DATABASE'", "''", "default_collation_name"),
-    _View("tables", **_OF_TABLE, portable="engine, table_collation", native="table_type, table_comment"),
+    _View(
+        "tables",
+        **_OF_TABLE,
+        portable=f"IF(engine IN {ENGINES}, 'InnoDB', engine), table_collation",
+        native="table_type, table_comment",
+    ),
     _View(
         "columns",
         **_OF_TABLE,
@@ -74,7 +80,7 @@ _VIEWS = (
         label="index",
         part="index_name",
         portable="seq_in_index, column_name, non_unique, IF(index_type = 'SPATIAL', NULL, sub_part)",
-        native="index_type, collation",
+        native="REPLACE(index_type, 'HASH', 'BTREE'), IFNULL(collation, 'A')",  # MEMORY tables use hashes
     ),
     _View("referential_constraints", **_OF_CONSTRAINT, label="foreign key", portable=_RULES),
     _View(

@@ -5,7 +5,7 @@ resume (GTIDs for MariaDB), while `Coordinates` are always a file and an offset 
 """
 
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from pymysql.constants import ER
@@ -52,20 +52,29 @@ class Coordinates(NamedTuple):
         return cls(int(name.rpartition(".")[2]), int(offset), name)
 
 
-def locate_snapshot(source: Server, databases: Sequence[str] = ()) -> tuple[Position, Coordinates]:
+#: Called with a session, while nothing has been written since the snapshot's position.
+WhileLocked = Callable[[Server], None]
+
+
+def locate_snapshot(
+    source: Server, databases: Sequence[str] = (), while_locked: WhileLocked | None = None
+) -> tuple[Position, Coordinates]:
     """Starts a read-only transaction, and returns exactly how far it sees, also in this server's own files.
 
     databases: those for which the snapshot has to be exact; empty for all.
     """
     if source.is_mysql:
-        start = _begin_under_lock(source, databases)
+        start = _begin_under_lock(source, databases, while_locked or (lambda _: None))
         return Position(file=start.file, offset=start.offset), start
     for attempt in range(_GTID_ATTEMPTS):
         if attempt:  # the function fails on a file that has a row larger than max_allowed_packet
             source.rows("ROLLBACK")
             source.rows("FLUSH NO_WRITE_TO_BINLOG BINARY LOGS")
-        begin_reading(source)
-        start = _snapshot_coordinates(source)
+        if while_locked:
+            start = _begin_under_lock(source, databases, while_locked)
+        else:
+            begin_reading(source)
+            start = _snapshot_coordinates(source)
         if (gtids := source.value("SELECT BINLOG_GTID_POS(%s, %s)", start.file, start.offset)) is not None:
             return Position(gtids=str(gtids)), start
     message = f"{source.name} finds no GTID position in {start.file}; raise max_allowed_packet there"
@@ -154,7 +163,7 @@ def _snapshot_coordinates(source: Server) -> Coordinates:
     return Coordinates.of(answers[-1]["Binlog_snapshot_file"], answers[-1]["Binlog_snapshot_position"])
 
 
-def _begin_under_lock(source: Server, databases: Sequence[str]) -> Coordinates:
+def _begin_under_lock(source: Server, databases: Sequence[str], then: WhileLocked) -> Coordinates:
     """Begin a snapshot under a global lock, and return its position.
 
     MySQL reports a snapshot's position only while commits are locked out.
@@ -170,11 +179,11 @@ def _begin_under_lock(source: Server, databases: Sequence[str]) -> Coordinates:
             obstacle = f" (session {session})"
             continue
         try:
-            start = _begin_locked(source, source, "FLUSH TABLES WITH READ LOCK")
+            start = _begin_locked(source, source, "FLUSH TABLES WITH READ LOCK", then)
         except SqlError as exc:
             if exc.code not in DENIED:
                 raise
-            start = _begin_unprivileged(source, databases)
+            start = _begin_unprivileged(source, databases, then)
         if start:
             return start
     message = (
@@ -184,7 +193,7 @@ def _begin_under_lock(source: Server, databases: Sequence[str]) -> Coordinates:
     raise ReplicationError(message)
 
 
-def _begin_unprivileged(source: Server, databases: Sequence[str]) -> Coordinates | None:
+def _begin_unprivileged(source: Server, databases: Sequence[str], then: WhileLocked) -> Coordinates | None:
     """Begin a snapshot without the global lock, and return its position.
 
     Managed services deny the global lock. A read-only source needs none while its log stands still.
@@ -193,6 +202,7 @@ def _begin_unprivileged(source: Server, databases: Sequence[str]) -> Coordinates
         before = log_end(source)
         time.sleep(_STILL_SECONDS)  # a transaction is logged before it becomes visible
         _begin(source)
+        then(source)
         if log_end(source) == before:
             return before
         source.rows("ROLLBACK")
@@ -203,7 +213,8 @@ def _begin_unprivileged(source: Server, databases: Sequence[str]) -> Coordinates
             for (table,) in locker.rows(_TABLES, database)
         ]
         try:
-            return _begin_locked(source, locker, f"LOCK TABLES {', '.join(tables)}" if tables else "DO 0")
+            lock = f"LOCK TABLES {', '.join(tables)}" if tables else "DO 0"
+            return _begin_locked(source, locker, lock, then)
         except SqlError as exc:
             if exc.code not in DENIED:
                 raise
@@ -214,7 +225,7 @@ def _begin_unprivileged(source: Server, databases: Sequence[str]) -> Coordinates
             raise ReplicationError(message) from exc
 
 
-def _begin_locked(source: Server, locker: Server, lock: str) -> Coordinates | None:
+def _begin_locked(source: Server, locker: Server, lock: str, then: WhileLocked) -> Coordinates | None:
     """Begin the snapshot while `locker` holds the lock; None if that is not granted within a second."""
     limit = "SET SESSION lock_wait_timeout = "
     locker.rows(f"{limit}1")
@@ -228,6 +239,7 @@ def _begin_locked(source: Server, locker: Server, lock: str) -> Coordinates | No
         locker.rows(f"{limit}DEFAULT")
     try:
         _begin(source)
+        then(locker)
         return log_end(source)
     finally:
         locker.rows("UNLOCK TABLES")

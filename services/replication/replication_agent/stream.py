@@ -17,6 +17,7 @@ import struct
 import time
 import zlib
 
+from services.agent_common.engines import with_innodb
 from services.agent_common.events import (
     DDL,
     GTID,
@@ -161,8 +162,13 @@ class Rewriter:
             return held
         if event[4] not in STATEMENTS or (query := Query(event)).text in (b"BEGIN", b"COMMIT"):
             return [*held, event]
+        modes = quoting_modes(event, query.variables)
+        if _CREATE_TABLE.match(query.text[:64].upper()) and not (modes and b"\\" in query.text):
+            converted = with_innodb(query.text)
+            if len(converted) == len(query.text) or not self._keeps_lengths:
+                query.text = converted
         statement = decoded(query.text)
-        ddl = judge(statement, query.database, self._scope, quoting_modes(event, query.variables))
+        ddl = judge(statement, query.database, self._scope, modes)
         if not isinstance(ddl, Ddl):
             return [*held, event if ddl else query.blanked()]
         if query.error:

@@ -11,8 +11,9 @@ import pytest
 
 from services.agent_common.quoting import identifier
 from services.replication.replication_agent import copying_schema
+from services.replication.replication_agent.catalog import Name
 from services.replication.replication_agent.compare import Comparison, compare
-from services.replication.replication_agent.copying import Progress, copy_databases
+from services.replication.replication_agent.copying import Progress, Selection, copy_databases
 from services.replication.replication_agent.errors import ReplicationError, SqlError
 from services.replication.replication_agent.position import Position
 from services.replication.replication_agent.server import Login, Server
@@ -361,9 +362,25 @@ def test_what_cannot_arrive_exactly_is_refused(small: Source, cluster: Members) 
     small.sql("INSERT INTO small.faces VALUES (1, '😀')")
     with pytest.raises(ReplicationError, match=r"cannot store a value of `small`\.`faces`"):
         copy(small, cluster, ["small"])
-    small.sql("DROP TABLE small.faces", "ALTER TABLE small.a ENGINE = MyISAM")
-    with pytest.raises(ReplicationError, match=r"`small`\.`a` .* convert it to InnoDB"):
+    small.sql("DROP TABLE small.faces", "CREATE TABLE small.sheet (id INT NOT NULL) ENGINE = CSV")
+    with pytest.raises(ReplicationError, match=r"`small`\.`sheet` .* convert it to InnoDB"):
         copy(small, cluster, ["small"])
+
+
+@pytest.mark.parametrize("engine", ["MyISAM", "MEMORY"])
+def test_a_table_without_a_snapshot_arrives_as_innodb_with_the_rows_of_the_position(
+    small: Source, cluster: Members, engine: str
+) -> None:
+    small.sql(f"CREATE TABLE small.old (id INT PRIMARY KEY, t CHAR(9) CHARSET latin1) ENGINE = {engine}")
+    small.sql("INSERT INTO small.old VALUES (1, 'é')")
+
+    def write_after_the_snapshot(_: Position) -> None:
+        small.sql("DELETE FROM small.old")
+
+    cluster.sql(1, "CREATE OR REPLACE DATABASE small")
+    selection = Selection(frozenset({Name("small", "old")}), write_after_the_snapshot)
+    copy_databases(small.login.connect, login(cluster).connect, ["small"], lambda _: None, selection)
+    assert cluster.sql(2, "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT * FROM small.old") == ((1, "é"),)
 
 
 def test_a_snapshot_lets_writes_pass_while_a_long_query_runs(small: Source) -> None:

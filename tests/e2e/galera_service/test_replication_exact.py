@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from services.replication.replication_agent.errors import SqlError
 from tests.e2e.galera_service.followers import Followers, Shop, cluster
 from tests.e2e.galera_service.members import eventually
 from tests.e2e.galera_service.sources import Source, source_server
@@ -28,6 +29,8 @@ SCHEMA = (
     "INSERT INTO shop.parent VALUES (1), (2), (3)",
     "INSERT INTO shop.child VALUES (1), (2), (3)",
     "CREATE EVENT shop.nightly ON SCHEDULE EVERY 1 DAY STARTS '2036-01-01 03:00:00' DO DO 1",
+    "CREATE TABLE shop.MyISAM (id INT PRIMARY KEY, t TEXT, FULLTEXT (t)) ENGINE = MyISAM SELECT 1 AS id",
+    "CREATE TABLE shop.MEMORY (id INT PRIMARY KEY, t CHAR(9), KEY (t)) ENGINE = MEMORY SELECT 1 AS id",
 )
 
 
@@ -109,16 +112,38 @@ def test_ddl_runs_in_the_sources_time_zone_on_every_member(
         assert [list(target.members.sql(n, query)) for n in ALL] == [source.sql(query)] * len(ALL)
 
 
+def test_tables_of_other_engines_are_copied_followed_and_compared_as_innodb(
+    target: Followers, source: Source
+) -> None:
+    source.sql("create table shop.Aria (id INT PRIMARY KEY) ENGINE = Aria", "INSERT shop.Aria VALUES (1)")
+    for name in ("MyISAM", "MEMORY", "Aria"):
+        source.sql("BEGIN", f"INSERT INTO shop.{name} (id) VALUES (2)", "DELETE FROM shop.audit", "ROLLBACK")
+        with pytest.raises(SqlError, match="Duplicate"):  # the source keeps the first row
+            source.sql(f"INSERT INTO shop.{name} (id) VALUES (3), (1)")
+    with Shop(Shop.at(source.address)):
+        equal(target)
+    for n in ALL:
+        for name in ("MyISAM", "MEMORY", "Aria"):
+            assert target.members.sql(n, f"SELECT id FROM shop.{name} ORDER BY id") == ((1,), (2,), (3,))
+    source.sql("SET sql_log_bin = 0", "UPDATE shop.MyISAM SET t = 'unlogged'")
+    status, output = target.run("compare")
+    assert (status, "`MyISAM` has 3 rows on both sides, but their values differ" in output) == (2, True)
+    take_way_out(target, output)
+    target.awaited("copying")
+    equal(target)
+
+
 #: Statements on the source, words of the cause, and the command that the message names.
 INEXACT = {
     "MyISAM": (
         (
-            "CREATE TABLE shop.m (id INT PRIMARY KEY) ENGINE = MyISAM",
+            "CREATE TABLE shop.m (id INT PRIMARY KEY)",
+            "ALTER TABLE shop.m ENGINE = MyISAM",
             "INSERT INTO shop.m VALUES (1), (2), (3)",
             "CREATE VIEW shop.over_m AS SELECT * FROM shop.m",
             "ALTER TABLE shop.m ENGINE = InnoDB",
         ),
-        "engine MYISAM: CREATE TABLE shop.m",
+        "engine MYISAM: ALTER TABLE shop.m",
         "recopy --table shop.m`",
     ),
     "statement format": (
