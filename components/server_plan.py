@@ -15,7 +15,7 @@ from providers.stateless import changed
 from providers.topology import ServerIdentity
 from settings import Server, Settings
 from settings.model.host import DataDisk
-from settings.ports import ports_of
+from settings.ports import ports_of, swarm_ports
 
 #: The only time server that a server without a public interface reaches by itself.
 IBM_TIME_SERVER = "servertime.service.softlayer.com"
@@ -100,6 +100,7 @@ def host_plan(settings: Settings, server: Server) -> HostPlan:
             ),
             restrict_private=bool(host.trusted_subnets),
             trusted_subnets=host.trusted_subnets,
+            swarm_ports=tuple(str(port) for port in swarm_ports(settings.config)),
         ),
         encrypted_overlay=settings.network.encrypted,
         existing=_existing_plan(settings, server),

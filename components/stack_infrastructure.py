@@ -10,6 +10,7 @@ from components.server import Server, ServerArgs
 from components.server_plan import host_plan, registry_accounts
 from components.swarm import Swarm, SwarmArgs
 from components.swarm_api import swarm_api
+from providers.swarm import SwarmPeers, SwarmPeersArgs
 from providers.topology import (
     TopologyGuard,
 )
@@ -75,6 +76,28 @@ def _hosts_files(servers: list[Server], settings: Settings) -> None:
         )
 
 
+def _peers(servers: list[Server]) -> list[pulumi.Resource]:
+    """Give each ordered server's firewall the addresses of all. Existing servers get them with their claim.
+
+    The lists are kept while `host.firewall` is off, so that they are complete when it is switched on.
+    """
+    return [
+        SwarmPeers(
+            f"{server.hostname}-peers",
+            SwarmPeersArgs(
+                name=server.hostname,
+                ssh=server.ssh,
+                prepared=server.prepared,
+                peers={peer.hostname: peer.private_ip for peer in servers},
+                others=[other.ssh for other in servers if other is not server],
+            ),
+            pulumi.ResourceOptions(parent=server, depends_on=[server.host]),
+        )
+        for server in servers
+        if server.engine.plan.existing is None
+    ]
+
+
 def _swarm(settings: Settings, fleet: Fleet, servers: list[Server]) -> Swarm:
     return Swarm(
         "swarm",
@@ -84,7 +107,7 @@ def _swarm(settings: Settings, fleet: Fleet, servers: list[Server]) -> Swarm:
             data_path_port=settings.swarm.data_path_port,
             address_pool=settings.swarm.address_pool,
             address_pool_mask=settings.swarm.address_pool_mask,
-            after=[server.host for server in servers] if fleet.joint_firewall else (),
+            after=[server.host for server in servers] if fleet.joint_firewall else _peers(servers),
             keep_certificates=fleet.newer_joiners,
             encrypted=settings.network.encrypted,
         ),

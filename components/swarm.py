@@ -28,7 +28,7 @@ class SwarmArgs:
     data_path_port: UDP port of the overlay traffic; None for Docker's 4789.
     address_pool, address_pool_mask: the pool for networks without their own subnet, and the size of each;
     None for Docker's 10.0.0.0/8, which is the servers' own network on SoftLayer.
-    after: what each node waits for before it joins, besides its own server.
+    after: what the swarm and each node wait for, besides their own server.
     encrypted: whether the overlay network is encrypted.
     keep_certificates: whether a new swarm keeps the node certificates that Docker issues at first.
     """
@@ -70,7 +70,7 @@ class Swarm(pulumi.ComponentResource):
                 managers=[server.ssh for server in manager_servers[1:]],
                 keep_certificates=args.keep_certificates,
             ),
-            pulumi.ResourceOptions(parent=self, depends_on=[first.host]),
+            pulumi.ResourceOptions(parent=self, depends_on=[first.host, *args.after]),
         )
         self.swarm_id = init.swarm_id
         SwarmHeartbeat(

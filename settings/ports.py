@@ -25,9 +25,9 @@ class OpenPort:
         return f"{self.number}/{self.protocol}"
 
 
-def ports_of(config: StackConfig, server: str) -> list[OpenPort]:
-    """Return the ports of the swarm, of the server's members, and of the services that may run on it."""
-    found = [
+def swarm_ports(config: StackConfig) -> list[OpenPort]:
+    """Return the ports of the swarm's management, gossip and overlay traffic."""
+    return [
         OpenPort(number=2377, for_clients=False),
         OpenPort(number=7946, for_clients=False),
         OpenPort(number=7946, protocol="udp", for_clients=False),
@@ -35,6 +35,11 @@ def ports_of(config: StackConfig, server: str) -> list[OpenPort]:
             number=config.swarm.data_path_port, protocol="udp", key="swarm.dataPathPort", for_clients=False
         ),
     ]
+
+
+def ports_of(config: StackConfig, server: str) -> list[OpenPort]:
+    """Return the ports of the swarm, of the server's members, and of the services that may run on it."""
+    found = swarm_ports(config)
     # The first service has the main members, and each further one is an item of `database.groups`.
     for index, (_, port, servers) in enumerate(member_services(config)):
         if server in servers:

@@ -1,9 +1,10 @@
 """Builds a server's firewall script, and the step (`Part`) of host preparation that installs it.
 
 On the public interface only SSH and the configured ports answer, for the host and its containers alike. On
-any interface, a container answers only at the ports that it publishes.
+any interface, a container answers only at the ports that it publishes, and the swarm's ports answer only the
+stack's servers.
 
-The script runs at every boot, and Docker starts only if it succeeds. It owns three iptables chains, and
+The script runs at every boot, and Docker starts only if it succeeds. It owns a few iptables chains, and
 replaces their content and the jumps at the top of INPUT and DOCKER-USER in one transaction. It only drops
 packets: the rest go on to other rules. A restart of Docker never empties DOCKER-USER. The service in
 `priority.py` runs the script every few seconds, which loads the rules again after a flush.
@@ -73,7 +74,11 @@ def firewall_program(plan: FirewallPlan, facts: HostFacts, existing: ExistingPla
         "public_ports": " ".join(str(port) for port in plan.public_ports),
         "public_sources": " ".join(f"{port}:{source}" for port, source in plan.public_sources),
         "trusted_subnets": " ".join(trusted),
-        **(_own_ports_only(plan, facts, existing) if existing else {}),
+        **(
+            _own_ports_only(plan, facts, existing)
+            if existing
+            else {"swarm_ports": " ".join(plan.swarm_ports)}
+        ),
     }
     return "\n".join(
         [

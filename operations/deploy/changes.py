@@ -50,6 +50,7 @@ class Kind:
 KINDS: Mapping[str, Kind] = {
     "softlayer:VirtualGuest": Kind("server"),
     "existing:ExistingServer": Kind("existing server"),
+    "swarm:SwarmPeers": Kind("firewall", "-peers"),
     "docker:index/network:Network": Kind("network"),
     "galera:SyncedMember": Kind("member", "-synced"),
     "galera:Database": Kind("database"),
@@ -177,6 +178,10 @@ def _changes(steps: Sequence[Mapping[str, Any]], prices: Mapping[str, str]) -> I
             description = _of_server(step, prices)
         elif kind.title == "existing server":
             description = _of_existing(step)
+        elif kind.title == "firewall":
+            if how != "create":
+                continue
+            description = "swarm ports answer only the stack's servers"
         elif kind.title == "user" and how == "update":
             description = _undone(step) or description
         elif kind.suffix and how == "update":

@@ -11,6 +11,7 @@ if TYPE_CHECKING:
     from providers.swarm.host_network import HostNetwork, HostNetworkArgs, HostNetworkProvider
     from providers.swarm.init_provider import SwarmInit, SwarmInitArgs, SwarmInitProvider
     from providers.swarm.node_provider import SwarmNode, SwarmNodeArgs, SwarmNodeProvider
+    from providers.swarm.peers_provider import SwarmPeers, SwarmPeersArgs, SwarmPeersProvider
     from providers.swarm.pinned_image import PinnedImage, PinnedImageArgs, PinnedImageProvider
     from providers.swarm.running_service import (
         Proof,

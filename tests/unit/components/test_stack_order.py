@@ -231,3 +231,13 @@ def test_the_last_resource_is_asked_before_the_network_or_a_members_service_is_r
         origins[f"service_id {service}"] = {engine[SERVICE, service].urn}
     assert len(origins) == (2 if changes else 4)
     assert {key: settled.property_dependencies[key] for key in origins} == origins
+
+
+@pytest.mark.parametrize("count", COUNTS)
+def test_every_firewall_admits_a_node_from_before_it_joins_until_it_has_left(
+    stacks: Stacks, count: int
+) -> None:
+    engine = stacks.first(count)
+    lists = {resource.urn for resource in engine.of_type("pulumi-python:dynamic/swarm:SwarmPeers")}
+    assert len(lists) == count
+    assert all(lists <= engine.before(node) for node in engine.of_type(INIT, NODE))

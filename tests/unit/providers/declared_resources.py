@@ -61,6 +61,12 @@ RESOURCES: dict[str, tuple[Callable[[], Resource], set[str]]] = {
         lambda: swarm.SwarmInit("r", swarm.SwarmInitArgs(ssh=SSH, server_id="1", advertise_address="a")),
         {"manager_token", "worker_token"},
     ),
+    "SwarmPeers": (
+        lambda: swarm.SwarmPeers(
+            "r", swarm.SwarmPeersArgs(name="a", ssh=SSH, prepared="1", peers={"a": "10.0.0.1"}, others=[SSH])
+        ),
+        set(),
+    ),
     "SwarmNode": (
         lambda: swarm.SwarmNode(
             "r",
