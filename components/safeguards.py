@@ -74,6 +74,9 @@ class Safeguards:
         types = self._types[args.resource] = f"{above}${args.type_}" if above else args.type_
         props, opts, name = args.props, args.opts, f"{types}::{args.name}"
         self._removed.discard(name)
+        for alias in opts.aliases or ():
+            if isinstance(alias, pulumi.Alias) and isinstance(alias.name, str):
+                self._removed.discard(f"{types}::{alias.name}")
         if self._is_finished and isinstance(args.resource, SwarmService):
             guard_volumes(args.resource.args, self._settings)
         if name in self._deployed and type(args.resource).__module__.startswith("providers."):
@@ -135,7 +138,7 @@ class Safeguards:
             message = f"this run cannot delete {names}; run without --target, --exclude and --run-program"
             raise pulumi.RunError(message)
         for name in sorted(urn.rpartition("::")[2] for urn in self._removed if _USER_PASSWORD in urn):
-            pulumi.log.warn(f"{name} is deleted; a user whose name or host changes gets a new password")
+            pulumi.log.warn(f"{name} is deleted; a user whose name changes gets a new password")
         if self._run and before != self._settings.given:
             self._run.outdate_copies()  # deletions come next, and call no hook
         return self._settings.given if is_complete and not pulumi.runtime.is_dry_run() else before

@@ -92,6 +92,7 @@ def _sql_objects(infra: Infrastructure, galera: Cluster) -> SqlObjects:
             port=settings.database.port,
             root_password=galera.root_password,
             flavor=settings.database.flavor,
+            deployed=settings.deployed,
         ),
         pulumi.ResourceOptions(depends_on=[galera]),
     )

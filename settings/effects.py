@@ -173,7 +173,14 @@ _DELETES = (
     _rule(
         Effect.DELETES,
         "The former user is deleted. The former database is dropped only if it had `allowDrop: true`.",
-        "database: users[].name users[].host databases[].name",
+        "database: users[].name databases[].name",
+    ),
+    _rule(
+        Effect.DELETES,
+        "The former account is deleted. If only one host of that user changes, the new account keeps the"
+        " password and takes over the views, routines, triggers and events. If one cannot be moved exactly,"
+        " as on Percona, `up` names it and leaves the user as it is.",
+        "database: users[].host",
     ),
     _rule(Effect.DELETES, "Transactions that only these members hold are given up.", "database: absent"),
     _rule(

@@ -252,7 +252,7 @@ def _accepted_password(server: Session, port: int, password: str) -> str:
         return own.stdout.rstrip("\n") if own.ok else password
 
 
-def rows(connection: "SqlConnection", statement: str, *args: object) -> list[tuple[Any, ...]]:
+def rows(connection: "SqlConnection", statement: str | bytes, *args: object) -> list[tuple[Any, ...]]:
     """Return all rows of one statement; arguments are escaped by the client."""
     with connection.cursor() as cursor:
         cursor.execute(statement, args or None)

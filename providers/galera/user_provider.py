@@ -21,7 +21,7 @@ from pulumi.dynamic import (
     UpdateResult,
 )
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import all_but, inputs_of, props_of
 from providers.galera.accounts import (
     POLICIES,
     POLICY_ADVICE,
@@ -33,6 +33,7 @@ from providers.galera.accounts import (
     set_password,
     stored_password,
 )
+from providers.galera.definers import plan_handover
 from providers.galera.errors import GaleraError
 from providers.galera.grants import (
     DEMOTED,
@@ -88,6 +89,7 @@ class DatabaseUserArgs:
     host: from where it may connect, in MariaDB's notation ("%" for anywhere).
     password, previous_password: secrets; only their hashes go to the servers. Both are accepted.
     require_tls, max_connections: None lifts what was declared before, and leaves alone what was set by SQL.
+    former_host: of the same user's account that this one replaces, and whose objects it takes over.
     """
 
     members: Sequence[SshInputs]
@@ -100,6 +102,7 @@ class DatabaseUserArgs:
     previous_password: pulumi.Input[str] | None = None
     require_tls: bool | None = None
     max_connections: int | None = None
+    former_host: str | None = None
 
 
 class DatabaseUserProvider(StatelessProvider):
@@ -107,7 +110,7 @@ class DatabaseUserProvider(StatelessProvider):
 
     INPUTS: ClassVar = inputs_of(DatabaseUserArgs)
     IDENTITY: ClassVar = ("user", "host")
-    COMPARED: ClassVar = INPUTS
+    COMPARED: ClassVar = all_but(INPUTS, "former_host")
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
         """Refuse system accounts and invalid grants."""
@@ -167,6 +170,8 @@ class DatabaseUserProvider(StatelessProvider):
             has = _grants(connection, user, host) if exists else {}
             revoked = beyond(has if "grants" in resets else declared(olds.get("grants") or ()), wanted)
             keep_objects_working(connection, f"{user}@{host}", has, revoked, wanted)
+            former = None if olds else props.get("former_host")
+            handover = plan_handover(connection, user, former, host) if former else []
             if is_incomplete or not exists:
                 create_if_missing(connection, user, host, passwords, _restricting({}, props))
             if "password" in resets or passwords != (olds["password"], _previous(olds)):
@@ -176,6 +181,8 @@ class DatabaseUserProvider(StatelessProvider):
             if user in OWN_USERS:
                 rows(connection, "ALTER USER %s@%s PASSWORD EXPIRE NEVER", user, host)
             _set_grants(connection, user, host, revoked, wanted, is_incomplete=is_incomplete)
+            for step in handover:
+                rows(connection, *step)
 
         execute(props, f"user {user}", apply)
 

@@ -298,6 +298,7 @@ MODULES = (
     ),
     Module("galera_service/current_reads", 3, 37, _members("routing/local_reads", "routing/claim")),
     Module("galera_service/read_only", 3, 36, f"{_members('server/read_only')} providers/galera/sql.py"),
+    Module("galera_service/changed_host", 1, 42, "providers/galera/definers.py"),
     Module("galera_service/login_audit", 1, 36, "services/agent_common/login.py"),
     Module(
         "galera_service/own_accounts", 3, 24, "client/accounts operations/repair/ operations/consistency/"

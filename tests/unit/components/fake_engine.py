@@ -168,7 +168,10 @@ class FakeEngine(mocks.MockMonitor):
 
     def _prior(self, urn: str, request: Any) -> Registration | None:
         """Return what the last run left of it, under its URN or one that it had before."""
-        former = [self._urn(alias.spec.parentUrn, request.type, request.name) for alias in request.aliases]
+        former = [
+            self._urn(alias.spec.parentUrn or request.parent, request.type, alias.spec.name or request.name)
+            for alias in request.aliases
+        ]
         known = self.previous.registered if self.previous else {}
         found = next((candidate for candidate in (urn, *former) if candidate in known), None)
         if found is None:
