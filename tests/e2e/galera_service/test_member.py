@@ -8,6 +8,8 @@ import urllib.request
 import pytest
 
 from operations.galera.evidence import SCRIPTS
+from settings.model.database import Database
+from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import (
     NOTES,
     Ledger,
@@ -261,6 +263,8 @@ def test_time_zones_are_updated_when_the_image_has_other_rules(members: Members)
 
 
 def test_former_names_of_time_zones_work_in_new_and_in_running_clusters(members: Members) -> None:
+    members.image = Database().effective_image  # the older image has files for them
+    build_image(members.image)
     user = members.scratch / "user.cnf"
     before = user.read_text()
     user.write_text(f"{before}\n[mysqld]\ndefault_time_zone = US/Eastern\n")
@@ -271,7 +275,10 @@ def test_former_names_of_time_zones_work_in_new_and_in_running_clusters(members:
     assert "Updated the time zones" not in members.log(1)
 
     hours = {"US/Eastern": 7, "Asia/Calcutta": 17, "Europe/Kiev": 14, "CET": 13}
-    members.root_client(1, f"SET wsrep_on = OFF; DELETE FROM mysql.time_zone_name WHERE Name IN {(*hours,)}")
+    members.root_client(
+        1,
+        f"SET wsrep_on = OFF, sql_log_bin = OFF; DELETE FROM mysql.time_zone_name WHERE Name IN {(*hours,)}",
+    )
     members.stop(1)
     user.write_text(before)
     members.start(1)
