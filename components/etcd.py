@@ -30,7 +30,6 @@ from providers.etcd import (
 )
 from providers.pki import Certificate
 from providers.secrets import RandomPassword, RandomPasswordArgs
-from settings.renamed import renamed_keyword
 
 VOLUME = "etcd-data"
 #: The ports inside the container.
@@ -246,7 +245,6 @@ class Etcd(pulumi.ComponentResource):
         return [SwarmFile(f"{name}-certificate", certificate, child), SwarmFile(f"{name}-key", key, child)]
 
 
-@renamed_keyword("ground", "infra")
 def declare_etcd(infra: Infrastructure) -> Etcd:
     """Declare the stack's etcd cluster on its first servers."""
     settings = infra.settings
@@ -277,7 +275,6 @@ def declare_etcd(infra: Infrastructure) -> Etcd:
     )
 
 
-@renamed_keyword("ground", "infra")
 def export_etcd(infra: Infrastructure, etcd: Etcd) -> None:
     """Issue a client certificate and export etcd's outputs. Call it last: they list all client
     certificates."""

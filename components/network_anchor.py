@@ -10,13 +10,11 @@ import pulumi
 from components.galera import Cluster
 from components.infrastructure import Infrastructure
 from components.swarm_service import NO_HEALTH_CHECK, SwarmService, SwarmServiceArgs
-from settings.renamed import renamed_keyword
 
 NAME = "network-anchor"
 _NOBODY = "65534"
 
 
-@renamed_keyword("ground", "infra")
 def declare_network_anchor(infra: Infrastructure, galera: Cluster) -> SwarmService:
     """Declare the idle service. It has the members' image, and changes after them, never at the same time."""
     return SwarmService(

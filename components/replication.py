@@ -23,7 +23,6 @@ from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from settings.binary_log import cluster_domain
 from settings.model.replication import ReplicationSource
-from settings.renamed import renamed_keyword
 
 _SOURCES = Path(__file__).resolve().parents[1] / "services" / "replication"
 _CONTAINER_DIR = PROGRAM.rpartition("/")[0]
@@ -139,7 +138,6 @@ def agent_config(
     return json.dumps(config)
 
 
-@renamed_keyword("ground", "infra")
 def declare_replication(
     infra: Infrastructure, galera: Cluster, accounts: pulumi.Resource
 ) -> Replication | None:

@@ -41,6 +41,3 @@ def security_group(settings: Settings, opts: pulumi.ResourceOptions) -> pulumi.O
     )
     # Known in a preview as long as the group is not new, whatever else of it changes.
     return group.id.apply(int)
-
-
-doors = group_rules  # The former name.

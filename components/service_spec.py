@@ -113,13 +113,7 @@ class SwarmServiceArgs:
     capabilities: Sequence[str] = ()
     stop_grace: str = "1m"
     readiness: ReadinessCheck | None = None
-    proof: ReadinessCheck | None = None  # The former name of `readiness`.
     before_repair: Callable[[], None] | None = None
-    seats: LabelledNodes | None = None  # The former name of `labelled_nodes`.
-
-    def __post_init__(self) -> None:
-        if self.seats and not self.labelled_nodes:
-            object.__setattr__(self, "labelled_nodes", self.seats)
 
 
 def endpoint_spec(args: SwarmServiceArgs) -> docker.ServiceEndpointSpecArgs:

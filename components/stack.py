@@ -22,14 +22,11 @@ from components.stack_topology import guard_topology, planned_topology, record_t
 from components.swarm_api import check_environment
 from providers.topology import TopologyArgs
 from settings import Settings
-from settings.renamed import renamed_keyword
 
 #: Called with the settings, the planned topology, and a reference to the stack as last deployed.
 PlanCallback = Callable[[Settings, TopologyArgs, pulumi.StackReference], object]
-Onlooker = PlanCallback  # The former name.
 
 
-@renamed_keyword("onlooker", "on_plan")
 def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Deployment:
     """Declare every resource of the stack and export its outputs. Use the result to add your own services."""
     _prepare_process()

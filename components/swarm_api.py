@@ -97,6 +97,3 @@ def _listens(path: str) -> bool:
         except OSError:
             return False
     return True
-
-
-refuse_hindrances = check_environment  # The former name.

@@ -22,8 +22,6 @@ from providers.swarm import Proof as Proof
 from providers.swarm import ReadinessCheck as ReadinessCheck
 from providers.swarm import RunningService, RunningServiceArgs, TaskCount, TaskCountArgs
 
-Seats = LabelledNodes  # The former name.
-
 _ROLLING: dict[str, Any] = {
     "parallelism": 1,
     "delay": "0s",
@@ -90,7 +88,7 @@ class SwarmService(pulumi.ComponentResource):
         )
         self.service_id = self._service.id
         self.restarts = self.service_id.apply(lambda _: self._is_changed or None)
-        if readiness := args.readiness or args.proof:
+        if readiness := args.readiness:
             triggers = [
                 self.service_id,
                 self.spec_digest,

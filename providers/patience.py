@@ -51,7 +51,6 @@ class Patience:
         let_go: Callable[[], object] = lambda: None,
         describe: Callable[[str], str] = str,
         by_reason: bool = False,
-        told: Callable[[str], str] | None = None,  # The former name of `describe`.
     ) -> Found:
         """Poll `poll` until it returns something other than NotYet, and print progress meanwhile.
 
@@ -75,7 +74,7 @@ class Patience:
                 self.track("reasons", len(reasons))
             if self.is_time_to_report():
                 try:
-                    message = (told or describe)(reason)
+                    message = describe(reason)
                 except passing as exc:
                     message = str(exc)
                     let_go()
@@ -109,8 +108,6 @@ class Patience:
         if moved:
             self._progress_at = time.monotonic()
         return moved
-
-    saw = track  # The former name.
 
     def is_time_to_report(self) -> bool:
         """Return True once every REPORT_SECONDS."""

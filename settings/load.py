@@ -24,14 +24,12 @@ from settings.model import Settings
 from settings.parse import parse
 from settings.pin import refuse_outdated
 from settings.problems import NAMESPACE, report
-from settings.renamed import renamed_keyword
 from settings.stack_file import StackFileError, encrypted_keys, holds, section
 
 #: The keys of an existing server that may be outputs of other resources.
 _OUTPUT_KEYS = ("host", "privateIp", "hostKey")
 
 
-@renamed_keyword("further", "extra_checks")
 def load(
     stack: str, *, root: Path, extra_checks: Sequence[Check] = (), existing: Sequence[Mapping[str, Any]] = ()
 ) -> Settings:

@@ -23,11 +23,9 @@ from settings import (
 from settings.model import Settings, StackConfig
 from settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
 from settings.problems import Problem, covers, join
-from settings.renamed import renamed_keyword
 from settings.shape import Shape, read_shape
 
 
-@renamed_keyword("further", "extra_checks")
 def parse(
     raw: Mapping[str, Any],
     stack: str,

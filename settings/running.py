@@ -164,6 +164,3 @@ def newest_images(config: StackConfig) -> dict[str, str]:
     for name, service in config.services.items():
         found |= {f"{name}.{key}": image for key, image in type(service)().values(*service.IMAGES).items()}
     return found
-
-
-told = upgrade_note  # The former name.

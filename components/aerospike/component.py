@@ -31,7 +31,6 @@ from providers.aerospike.restart_check import NodeCopies, NodeCopiesArgs
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.topology import KeptCopies
 from settings import Settings
-from settings.renamed import renamed_keyword
 from settings.stored import State, wanted
 
 #: The first nodes are the mesh seeds. They are removed last, and with two of them one may fail.
@@ -243,7 +242,6 @@ class Aerospike(pulumi.ComponentResource):
         )
 
 
-@renamed_keyword("ground", "infra")
 def declare_aerospike(infra: Infrastructure) -> Aerospike:
     """Declare the Aerospike cluster on the first servers, and export its output."""
     settings = infra.settings

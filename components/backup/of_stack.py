@@ -12,10 +12,8 @@ from components.galera.tls import trusted_by_own_clients
 from components.infrastructure import Infrastructure
 from settings import Settings
 from settings.model.backup import BackupStore
-from settings.renamed import renamed_keyword
 
 
-@renamed_keyword("ground", "infra")
 def declare_backup(
     infra: Infrastructure,
     galera: Cluster,

@@ -39,7 +39,6 @@ from providers.ssh import SshInputs
 from providers.swarm import HostNetwork, HostNetworkArgs
 from settings import Settings
 from settings.model.consul import DATABASE_SERVICE
-from settings.renamed import renamed_keyword
 
 _SERVICE_FILES = Path(__file__).resolve().parents[2] / "services" / "consul"
 
@@ -247,7 +246,6 @@ def named_in_certificates(settings: Settings) -> dict[str, str]:
     return {"datacenter": consul.datacenter, "domain": consul.domain} if consul.enabled else {}
 
 
-@renamed_keyword("ground", "infra")
 def declare_consul(infra: Infrastructure, galera: Cluster) -> Consul:
     """Declare Consul from the stack's settings, and export its outputs."""
     settings, consul = infra.settings, infra.settings.consul

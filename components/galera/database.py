@@ -23,7 +23,6 @@ from providers.galera import InitScripts
 from settings import Settings, sizing
 from settings.binary_log import SERVER_ID_VARIABLE
 from settings.existing import recorded_numbers
-from settings.renamed import renamed_keyword
 
 #: Either mode; both have the same outputs.
 Cluster = Galera | HomogeneousGalera
@@ -32,7 +31,6 @@ Cluster = Galera | HomogeneousGalera
 _ETCD_PORT = 2379
 
 
-@renamed_keyword("ground", "infra")
 def declare_database(
     infra: Infrastructure, etcd: Etcd | None, after: Sequence[pulumi.Resource] = ()
 ) -> Cluster:

@@ -352,6 +352,3 @@ class HomogeneousGalera(pulumi.ComponentResource):
             password=self.root_password,
             absent=args.cluster.absent,
         )
-
-
-EtcdDoor = EtcdEndpoint  # The former name.

@@ -40,6 +40,3 @@ def places_of(services: Sequence[MemberService]) -> list[Place]:
         for service in services
         for rank, host in enumerate(service.hosts, 1)
     ]
-
-
-SeatedService = MemberService  # The former name.

@@ -16,7 +16,6 @@ from components.infrastructure import Infrastructure, ServiceHost
 from providers.galera import TlsDemand, TlsFiles, TlsFilesArgs
 from providers.galera.tls_files import DEMANDED, VERIFIED_BY, WANTED
 from settings.model import database_names
-from settings.renamed import renamed_keyword
 
 #: Where the members expect the files (services/galera/server/tls.sh).
 _INSIDE = "/etc/galera-swarm/tls"
@@ -84,7 +83,6 @@ class MemberTls:
         ]
 
 
-@renamed_keyword("ground", "infra")
 def member_tls(infra: Infrastructure) -> MemberTls | None:
     """Return the members' TLS setup from the settings; None without TLS."""
     tls, name = infra.settings.database.tls, infra.settings.database.cluster_name
@@ -106,7 +104,6 @@ def _volume(cluster_name: str) -> str:
     return f"{cluster_name}-tls"
 
 
-@renamed_keyword("ground", "infra")
 def demand_tls(infra: Infrastructure, after: Sequence[pulumi.Resource]) -> list[TlsDemand]:
     """With `clients: required`, make members refuse plaintext clients once `after` is ready."""
     database = infra.settings.database
@@ -121,7 +118,6 @@ def demand_tls(infra: Infrastructure, after: Sequence[pulumi.Resource]) -> list[
     return demands
 
 
-@renamed_keyword("ground", "infra")
 def trusted_by_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
     """Return the CA certificate with which clients verify the members; None if they need none."""
     tls = infra.settings.database.tls
@@ -134,7 +130,6 @@ def trusted_by_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
     return tls.authority and pem.to_pem(pem.certificates(tls.authority))
 
 
-@renamed_keyword("ground", "infra")
 def trusted_by_own_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
     """Return the CA certificate with which the program and agents verify the members; None if they cannot.
 

@@ -92,6 +92,3 @@ class Turns:
             return pulumi.Output.all(*chosen(turns(self._members, last, self._gone))).apply(lambda _: None)
 
         return cast("pulumi.Output[pulumi.Resource]", self._last.apply(waited_for))
-
-
-waves = batch_ranges  # The former name.

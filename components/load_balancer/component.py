@@ -36,7 +36,6 @@ from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from settings.model.load_balancer import ALIAS
 from settings.my_cnf import longest_idle_seconds
-from settings.renamed import renamed_keyword
 
 _TYPE = "galera-swarm:load-balancer:LoadBalancer"
 _SERVICE_FILES = Path(__file__).resolve().parents[2] / "services" / "load_balancer"
@@ -220,7 +219,6 @@ def programs(plan: BalancerPlan) -> dict[str, str]:
     return texts
 
 
-@renamed_keyword("ground", "infra")
 def declare_load_balancer(
     infra: Infrastructure, galera: Cluster, site: SitePlan | None = None
 ) -> LoadBalancer:

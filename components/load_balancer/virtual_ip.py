@@ -7,10 +7,8 @@ import pulumi
 from components.host.virtual_ip import VirtualIpPlan, virtual_ip_script
 from components.infrastructure import Infrastructure
 from providers.load_balancer import VirtualIp, VirtualIpArgs
-from settings.renamed import renamed_keyword
 
 
-@renamed_keyword("ground", "infra")
 def declare_virtual_ip(infra: Infrastructure, address: str, after: Sequence[pulumi.Resource]) -> VirtualIp:
     """Declare the virtual IP `after` the load balancers, which have to answer keepalived's health check."""
     hosts, port = list(infra.hosts.values()), infra.settings.load_balancer.stats_port

@@ -8,7 +8,6 @@ import pulumi
 
 from components.infrastructure import Infrastructure
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
-from settings.renamed import renamed_keyword
 
 SERVICE, PORT = "monitoring-engine", 9323
 #: The socket on the server and in the container. A daemon restart recreates both socket and containers.
@@ -20,7 +19,6 @@ COMMAND = (
 )
 
 
-@renamed_keyword("ground", "infra")
 def relay_engines(infra: Infrastructure, image: pulumi.Input[str], parent: pulumi.Resource) -> None:
     """Declare one relay on each server. `image` is the members' image, which is already pulled and contains
     socat.

@@ -22,14 +22,12 @@ from providers.galera import DatabaseUser, DatabaseUserArgs
 from settings.model import monitoring_place
 from settings.model.monitoring import ACCOUNT
 from settings.model.monitoring import Monitoring as MonitoringSection
-from settings.renamed import renamed_keyword
 
 #: The members' extra port, which answers when clients have used up all connections
 #: (services/galera/server/flavor.sh).
 _EXTRA_PORT = 3316
 
 
-@renamed_keyword("ground", "infra")
 def declare_monitoring(
     infra: Infrastructure, trial: Trial, galera: Cluster, balancer: LoadBalancer | None, consul: Consul | None
 ) -> Monitoring:

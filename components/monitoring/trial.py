@@ -21,7 +21,6 @@ from providers.monitoring import (
 from settings.model import monitoring_place
 from settings.model.monitoring import Alerts
 from settings.receivers import receivers
-from settings.renamed import renamed_keyword
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -35,7 +34,6 @@ class Trial:
     done: Sequence[pulumi.Resource]
 
 
-@renamed_keyword("ground", "infra")
 def try_monitoring(infra: Infrastructure) -> Trial:
     """Declare the checks. A port in use or rules that Prometheus refuses fail the run; an unreachable alert
     receiver is only reported."""

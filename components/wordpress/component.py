@@ -24,7 +24,6 @@ from providers.wordpress import InstalledSite, InstalledSiteArgs
 from settings import Settings
 from settings.model.database import DatabaseSchema, DatabaseUser, Grant
 from settings.model.wordpress import WordPress
-from settings.renamed import renamed_keyword
 from settings.stored import State
 
 _UPLOADS = f"{WEB_ROOT}/wp-content/uploads"
@@ -229,7 +228,6 @@ def _uploads_server(settings: Settings) -> str:
     return settings.wordpress.uploads.server or settings.servers[0].name
 
 
-@renamed_keyword("ground", "infra")
 def declare_wordpress(infra: Infrastructure, galera: Cluster, balancer: LoadBalancer) -> WordPressSite:
     """Declare the site, its database and its user, after the load balancer through which it connects."""
     settings, site = infra.settings, infra.settings.wordpress

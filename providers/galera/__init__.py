@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     )
     from providers.galera.database_provider import Database, DatabaseArgs, DatabaseProvider
     from providers.galera.errors import GaleraError
-    from providers.galera.member_view import member_name, place_label, seat_label, seated_name
+    from providers.galera.member_view import member_name, place_label
     from providers.galera.root_account import RootAccount, RootAccountArgs, RootAccountProvider
     from providers.galera.seat_provider import MemberSeat, MemberSeatArgs, MemberSeatProvider
     from providers.galera.synced_provider import SyncedMember, SyncedMemberArgs, SyncedMemberProvider

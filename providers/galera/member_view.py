@@ -176,6 +176,3 @@ def data_kilobytes(server: Session, container: str) -> int:
         timeout_seconds=READ_SECONDS,
     )
     return int(done.stdout.strip()) if done.stdout.strip().isdigit() else 0
-
-
-seat_label, seated_name = place_label, member_name  # The former names.

@@ -235,9 +235,6 @@ def execute(
     patience.until(attempt, who=who, gives_up=give_up, passing=(NoSqlError, SqlBusyError))
 
 
-say = execute  # The former name, which users' programs may import.
-
-
 def _accepted_password(server: Session, port: int, password: str) -> str:
     """Return `password` if the member accepts it, otherwise the password in the member's own secret."""
     try:

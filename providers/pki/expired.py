@@ -65,22 +65,6 @@ class ExpiryChecks:
         return True
 
 
-class ExpiryLooks(ExpiryChecks):
-    """The former name of `ExpiryChecks`, with its former signatures."""
-
-    def __init__(self, patience: Patience, who: str, kind: str) -> None:
-        super().__init__(patience, who, kind)
-
-    def only_renewal_lacks(
-        self,
-        server: Session,
-        member: str,
-        doors: Mapping[str, tuple[str, int]],
-        missing: Collection[str] | None,
-    ) -> bool:
-        return self.needs_only_renewal(server, member, doors, missing)
-
-
 def waits_for_renewal_only(
     member: str, until: Mapping[str, datetime | None], *, missing: Collection[str] | None, now: datetime
 ) -> bool:

@@ -8,7 +8,6 @@ from settings.model.service import Service
 
 #: The ports of a load balancer.
 PortName = Literal["writer", "reader", "stats"]
-Door = PortName  # The former name.
 
 #: Name on the overlay network under which containers find all of them.
 ALIAS = "load-balancer"
