@@ -14,9 +14,7 @@ validation:
   omitted_files: warn
   unrecognized_links: warn
   anchors: warn
-# operations.md only forwards the links in alerts of older deployments.
 not_in_nav: |
-  /operations.md
   /adr/0*.md
 nav:
   - Home: index.md
