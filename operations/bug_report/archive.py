@@ -5,6 +5,7 @@ import json
 import os
 import platform
 import subprocess
+import sys
 import tarfile
 import time
 from collections.abc import Mapping
@@ -19,7 +20,6 @@ from client.pulumi import pulumi
 from client.stack import DeployedStack
 from operations.bug_report.redaction import Redactor, masked_config, secrets_of_state
 from operations.bug_report.server_facts import CUT_OFF, server_files
-from operations.deploy.processes import python
 from operations.errors import OperationError
 from settings.stack_file import encrypted_keys
 from tools.checkout import IS_OWN_PROGRAM, LOGS, ROOT, SOURCE, stack_config
@@ -141,7 +141,7 @@ def _status(stack: DeployedStack) -> str:
     """Return the output of `status`, run as a separate process so that a crash ends up in the report."""
     try:
         return subprocess.run(
-            python("status", "--stack", stack.name),
+            [sys.executable, str(SOURCE / "tools" / "cli"), "status", "--stack", stack.name],
             cwd=ROOT,
             env=dict(stack.environment),
             stdin=subprocess.DEVNULL,

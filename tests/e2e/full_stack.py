@@ -42,7 +42,7 @@ DEGRADED = re.compile(
 
 def status(stack: Stack) -> subprocess.CompletedProcess[str]:
     """Run `make status` for the stack."""
-    command = [str(ROOT / "tools" / "run"), "python", "-m", "status", "--stack", stack.name]
+    command = [str(ROOT / "tools" / "cli"), "status", "--stack", stack.name]
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120, check=False)
 
 

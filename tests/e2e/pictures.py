@@ -98,8 +98,8 @@ def take(outputs: Mapping[str, Any], folder: Path, scratch: Path) -> None:
 
 def _backup(stack: Stack) -> None:
     """Take a backup, and run its restore test."""
-    command = [str(ROOT / "tools" / "run"), "python", "-m", "operations.backup"]
-    for operation in ("now", "verify"):  # each prints its own errors
+    command = [str(ROOT / "tools" / "cli")]
+    for operation in ("backup", "verify-backup"):  # each prints its own errors
         subprocess.run([*command, operation, "--stack", stack.name], cwd=ROOT, check=False)
 
 

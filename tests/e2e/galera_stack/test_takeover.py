@@ -118,18 +118,12 @@ def test_the_rows_of_7c108cc_stay_and_no_server_is_touched(tmp_path: Path) -> No
 
 
 def backup_command(stack: Stack, *words: str) -> str:
-    """Return the output of `python -m operations.backup`, which every release has, run by the stack's
-    program.
-    """
-    command = [
-        str(ROOT / "tools" / "run"),
-        "python",
-        "-m",
-        "operations.backup",
-        *words,
-        "--stack",
-        stack.name,
-    ]
+    """Return the output of a backup command, run by the stack's program."""
+    command = [str(ROOT / "tools" / "cli"), *words, "--stack", stack.name]
+    if (stack.program / "operations" / "backup" / "__main__.py").exists():
+        # Up to 0.7.0. A release's own `tools/cli` would look for the state in its checkout.
+        names = {"backup": "now", "backups": "list", "verify-backup": "verify", "restore": "restore"}
+        command[:2] = [str(ROOT / "tools" / "run"), "python", "-m", "operations.backup", names[words[0]]]
     done = subprocess.run(command, cwd=stack.program, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
@@ -162,7 +156,7 @@ def await_all_scraped(outputs: dict[str, Any]) -> None:
 
 
 def backups_of(stack: Stack) -> list[str]:
-    return re.findall(r"^[0-9a-f]{8}\b", backup_command(stack, "list"), re.MULTILINE)
+    return re.findall(r"^[0-9a-f]{8}\b", backup_command(stack, "backups"), re.MULTILINE)
 
 
 def restore(stack: Stack, *options: str) -> None:
@@ -181,11 +175,11 @@ def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release:
         cluster = Cluster.of(outputs)
         await_all_scraped(outputs)
         watched_at = time.time()
-        backup_command(stack, "now")
+        backup_command(stack, "backup")
         cluster.ask(cluster.members[0], "INSERT INTO kept.t VALUES (3, 'archived')")
         old_point = restore_point()
         cluster.ask(cluster.members[0], "INSERT INTO kept.t VALUES (4, 'later')")
-        await_archived(lambda: backup_command(stack, "list"), old_point)
+        await_archived(lambda: backup_command(stack, "backups"), old_point)
         backups = backups_of(stack)
         samples = scraped(outputs, watched_at)
 
@@ -196,9 +190,9 @@ def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release:
 
         assert scraped(outputs, watched_at) == samples
         await_all_scraped(outputs)
-        listed = backup_command(stack, "list")
+        listed = backup_command(stack, "backups")
         assert [backup for backup in backups if backup not in listed] == []
-        backup_command(stack, "verify", "--backup", backups[0])
+        backup_command(stack, "verify-backup", "--backup", backups[0])
 
         # The release's backup, its binary logs, and those that today's agents archived, as one chain.
         new_point = restore_point()

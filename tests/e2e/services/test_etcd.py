@@ -116,20 +116,20 @@ def test_a_member_whose_volume_is_gone_gets_back_in_also_after_a_long_log(stack:
 def test_a_snapshot_is_restored_on_all_members(stack: Stack, keys: Keys, tmp_path: Path) -> None:
     keys.put("state", "good")
     file = tmp_path / "etcd.snapshot"
-    _operate("snapshot", str(file))
+    _operate("etcd-snapshot", "--file", str(file))
     assert file.stat().st_mode & 0o077 == 0
     keys.put("state", "spoiled")
     keys.put("late", "x")
-    _operate("restore", str(file))
+    _operate("etcd-restore", "--file", str(file))
     for endpoint in keys.endpoints:
         assert (keys.get("state", endpoint), keys.get("late", endpoint)) == ("good", None)
-    _operate("defrag")
+    _operate("etcd-defrag")
     assert keys.voters() == MEMBERS
 
 
 def _operate(*words: str) -> None:
     done = subprocess.run(
-        [str(ROOT / "tools" / "run"), "python", "-m", "operations.etcd", *words, "--stack", NAME],
+        [str(ROOT / "tools" / "cli"), *words, "--stack", NAME],
         cwd=ROOT,
         capture_output=True,
         text=True,

@@ -110,7 +110,7 @@ def _end(endpoint: tuple[str, int]) -> datetime | None:
 
 def _status(stack: Stack, *options: str, code: int = 0) -> str:
     """Return what `make status` shows, each run of spaces as one."""
-    command = [str(ROOT / "tools" / "run"), "python", "-m", "status", "--stack", stack.name, *options]
+    command = [str(ROOT / "tools" / "cli"), "status", "--stack", stack.name, *options]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120, check=False)
     assert done.returncode == code, done.stdout + done.stderr
     return "\n".join(" ".join(line.split()) for line in done.stdout.splitlines())

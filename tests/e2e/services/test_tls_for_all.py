@@ -83,16 +83,8 @@ def all_is_well(stack: Stack, outputs: dict[str, Any]) -> None:
     for page in pages(outputs):
         with urlopen(f"{page}/?feed=rss2", timeout=60) as answer:
             assert b"<channel>" in answer.read()
-    for job in ("now", "verify"):
-        command = [
-            str(ROOT / "tools" / "run"),
-            "python",
-            "-m",
-            "operations.backup",
-            job,
-            "--stack",
-            stack.name,
-        ]
+    for job in ("backup", "verify-backup"):
+        command = [str(ROOT / "tools" / "cli"), job, "--stack", stack.name]
         done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=300, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
     figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])

@@ -19,7 +19,7 @@ client = lambda *_: nullcontext(["sh", "-c", "seq 100000 2>/dev/null; true"])
 sys.exit(run_with_streams("galera-swarm", lambda: _Batch(client).run(io.BytesIO(), [])))
 """
 PROGRAMS = {
-    "a command": ["-m", "commands", "status", "--help"],
+    "a command": ["tools/cli", "status", "--help"],
     "the installed command": ["-m", "galera_swarm", "completion", "bash"],
     "the sandbox": ["-m", "sandbox", "--help"],
     "sql": ["-c", SQL],
@@ -72,9 +72,9 @@ def test_output_follows_the_locale_and_loses_nothing(variables: dict[str, str], 
     assert run(["-c", program], subprocess.PIPE, **variables).stdout == expected
 
 
-@pytest.mark.parametrize("module", ["commands", "galera_swarm", "sandbox"])
-def test_help_in_an_ascii_locale(module: str) -> None:
-    done = run(["-m", module, "--help"], subprocess.PIPE, **ASCII)
+@pytest.mark.parametrize("program", [["tools/cli"], ["-m", "galera_swarm"], ["-m", "sandbox"]])
+def test_help_in_an_ascii_locale(program: list[str]) -> None:
+    done = run([*program, "--help"], subprocess.PIPE, **ASCII)
     assert (done.returncode, done.stderr, done.stdout.isascii()) == (0, b"", True)
 
 

@@ -5,7 +5,6 @@ import subprocess
 import sys
 from argparse import Namespace
 from contextlib import nullcontext
-from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
@@ -13,7 +12,6 @@ import pytest
 from commands import reference
 from commands.confirmation import agrees
 from commands.main import LOCKING, main
-from commands.shims import with_file_option
 from commands.tree import COMMANDS, parse
 from galera_swarm.make_commands import commands as other_targets
 from tools.checkout import ROOT
@@ -112,31 +110,6 @@ def test_every_command_has_help(capsys, name):
 def test_the_tree_and_the_tools_need_only_the_standard_library():
     code = "import commands.main, tools.setup, tools.run_command, tools.print_environment"
     subprocess.run([sys.executable, "-S", "-c", code], cwd=ROOT, check=True)
-
-
-@pytest.mark.parametrize(
-    ("module", "words", "command"),
-    [
-        ("status", [], "status"),
-        ("tools.up", [], "up"),
-        ("tools.up", ["--preview"], "preview"),
-        ("tools.down", [], "down"),
-        ("tools.rotate_key", [], "rotate-key"),
-        ("tools.rotate_authority", [], "rotate-authority"),
-        ("operations.backup", ["verify"], "verify-backup"),
-        ("operations.galera", ["consent"], "force-bootstrap"),
-        ("operations.etcd", ["restore", "file"], "etcd-restore"),
-    ],
-)
-def test_the_python_m_commands_lead_into_the_tree(module, words, command):
-    call = [sys.executable, "-m", module, *words, "--help"]
-    done = subprocess.run(call, cwd=ROOT, capture_output=True, text=True, check=True)
-    assert done.stdout.startswith(f"usage: galera-swarm {command} ")
-
-
-def test_the_snapshot_of_operations_etcd_is_positional():
-    words = with_file_option(["snapshot", "--stack", "prod", "--stale", "a.db"])
-    assert parse(["etcd-snapshot", *words[1:]])[1] == Namespace(file=Path("a.db"), stale=True, stack="prod")
 
 
 @pytest.mark.parametrize(
