@@ -11,7 +11,7 @@ from typing import Any, cast
 
 import pytest
 
-import client.members
+from client import members as client_members
 from client.hosts import Host
 from client.members import Member
 from client.outputs import Outputs
@@ -50,7 +50,7 @@ def fake_stack(members: Members, patch: pytest.MonkeyPatch, *operations: ModuleT
         Member(name=f"galera-{n}", service=members.name(n), server=f"db-{n}", target=cast("Target", n))
         for n in sorted(members.started)
     ]
-    for module in (client.members, *operations):
+    for module in (client_members, *operations):
         patch.setattr(module, "connect", lambda n, **_: nullcontext(FakeServer(members, n)))
         patch.setattr(module, "members_of", lambda _: found)
     patch.setattr(importlib.import_module("providers.galera.sql"), "verified_by", lambda _: "")
