@@ -16,7 +16,7 @@ IN_MEMORY := -o tmp_path_retention_policy=failed
 # Finds scripts by their shebang or shellcheck directive, since many have no extension.
 SHELL_FILES = git grep -lIE -e '^\#!/(usr/)?bin/(env )?(ba|da)?sh' -e '^\# shellcheck shell=' -- ':!*.py' ':!*.md' ':!Makefile'
 # These share their variables, so they are checked as one program: once for MariaDB, once for Percona with etcd.
-MEMBER_PARTS := services/galera/entrypoint services/galera/*.sh
+MEMBER_PARTS := galera_swarm/services/galera/entrypoint galera_swarm/services/galera/*.sh
 # The packages that also run on macOS.
 WORKSTATION := settings components providers client operations status commands tools galera_swarm
 DOCKERFILES = git ls-files -- '*Dockerfile' '*Dockerfile.*'
@@ -45,7 +45,7 @@ given = $(foreach .name,$(1),$(if $(filter-out undefined,$(origin $(.name))),$(.
 typed = $(call given,$(filter $(1),$(typed-names)))
 typed-names = $(strip $(foreach .name,$(.VARIABLES),$(if $(filter command,$(origin $(.name))),$(.name))))
 quoted = '$(subst ','\'',$(1))'
-# Refuses unknown goals and variables before the first command runs (commands/make.py).
+# Refuses unknown goals and variables before the first command runs (galera_swarm/cli/commands/make.py).
 check-make = $(if $(filter-out STACK PYTHON,$(typed-names))$(word 2,$(MAKECMDGOALS)), \
 	$(PYTHON) $(HERE)tools/cli check-make $@ $(foreach .list,MAKECMDGOALS typed-names MAKEFILE_LIST,$(call quoted,$($(.list)))) &&)
 .PHONY: recover-state test-alert top-queries report
@@ -273,15 +273,15 @@ lint: venv ## check style, types, import layers, shell scripts and Dockerfiles
 	@$(VENV)/mypy
 	@$(VENV)/mypy --platform darwin --cache-dir .mypy_cache/darwin $(WORKSTATION:%=-p %)
 	@$(VENV)/lint-imports
-	@$(SHELL_FILES) $(MEMBER_PARTS:%=':!%') | xargs -r $(VENV)/shellcheck services/galera/bootstrap/stock.sh
-	@$(VENV)/shellcheck --check-sourced services/galera/entrypoint
-	@$(VENV)/shellcheck --check-sourced --source-path=services/galera/percona:services/galera/etcd services/galera/entrypoint
+	@$(SHELL_FILES) $(MEMBER_PARTS:%=':!%') | xargs -r $(VENV)/shellcheck galera_swarm/services/galera/bootstrap/stock.sh
+	@$(VENV)/shellcheck --check-sourced galera_swarm/services/galera/entrypoint
+	@$(VENV)/shellcheck --check-sourced --source-path=galera_swarm/services/galera/percona:galera_swarm/services/galera/etcd galera_swarm/services/galera/entrypoint
 	@$(DOCKERFILES) | xargs -r $(VENV)/hadolint
 
 .PHONY: docs
 docs: venv ## regenerate the references and build the manual into site/
-	@page=docs/reference/configuration.md; { sed '/^<!-- Below/q' $$page; echo; $(VENV)/python -m settings reference; } >$$page.new && mv $$page.new $$page
-	@$(VENV)/python -m commands.reference >docs/reference/commands.md
+	@page=docs/reference/configuration.md; { sed '/^<!-- Below/q' $$page; echo; $(VENV)/python -m galera_swarm.settings reference; } >$$page.new && mv $$page.new $$page
+	@$(VENV)/python -m galera_swarm.cli.commands.reference >docs/reference/commands.md
 	@$(VENV)/mkdocs build && echo "built site/; to read and search it: $(VENV)/mkdocs serve"
 
 fmt: venv ## format the code and apply automatic fixes
@@ -303,4 +303,4 @@ venv: python
 
 python:
 	@command -v $(PYTHON) >/dev/null || { echo 'galera-swarm needs Python 3.11 or newer; to fix it:  apt-get install python3 python3-venv' >&2; exit 1; }
-	@$(PYTHON) $(HERE)tools/suitable_python.py >/dev/null
+	@$(PYTHON) $(HERE)galera_swarm/suitable_python.py >/dev/null

@@ -8,7 +8,7 @@ from components.cloud_account import CLOUD_ACCOUNT
 from components.image_tags import IMAGE_TAGS
 from components.offer import show_offer
 from components.stack import deploy
-from settings import load
+from galera_swarm.settings import load
 
 root = Path(__file__).resolve().parent
 settings = load(pulumi.get_stack(), root=root, extra_checks=(CLOUD_ACCOUNT, IMAGE_TAGS))

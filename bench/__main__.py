@@ -14,9 +14,9 @@ from bench.machine import describe_machine, machine
 from bench.results import Figure
 from bench.stage import Stage, full_stage, stage
 from bench.steps import ALONE, EXISTING, FULL, STEPS, UP
+from galera_swarm.workstation.terminal.layout import Table, show
 from tests.e2e.cloud import sandbox_up
 from tests.e2e.stack import EngineFailedError, Stack
-from tools.terminal.layout import Table, show
 
 BASELINE = "baseline"
 _SIZES = {

@@ -19,7 +19,7 @@ from bench.database import sysbench
 from bench.production import plain_members
 from bench.stage import Stage
 from bench.timeline import Lines, show, timed_lines
-from settings.model.backup import Backup
+from galera_swarm.settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import Agents
 from tests.e2e.galera_service.members import Members, docker

@@ -20,18 +20,18 @@ from bench.failures import Deployed
 from bench.production import Data, example, require_disk
 from bench.stage import Stage, run_command, timed
 from bench.timeline import show, timed_lines
-from client.declared import read_declared
-from client.hosts import hosts, targets
-from client.stack import DeployedStack
-from operations.repair.drift import plan_repairs
+from galera_swarm.cli.client.declared import read_declared
+from galera_swarm.cli.client.hosts import hosts, targets
+from galera_swarm.cli.client.stack import DeployedStack
+from galera_swarm.cli.operations.repair.drift import plan_repairs
+from galera_swarm.cli.status.live import ask_stack
+from galera_swarm.workstation.checkout import BIN, BUILT_PLUGINS, PULUMI_HOME
 from providers.containers import require_container
 from providers.ssh import Session, connect
-from status.live import ask_stack
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.full_stack import images_of
 from tests.e2e.releases import checkout_of
 from tests.e2e.stack import ROOT, Stack
-from tools.checkout import BIN, BUILT_PLUGINS, PULUMI_HOME
 
 #: The releases that `up` and `down`, and the failures, are compared with.
 DEPLOYED, CRASHED = "22ad1f6f", "39b5e9bc"
@@ -210,7 +210,7 @@ def _replayed(project: Path, work: Callable[[DeployedStack], object]) -> Iterato
     """Yield a function that sends the SSH commands of `work` all at once, over logins that are open."""
     outputs = _deployed(project).outputs()
     with (
-        mock.patch("client.hosts.ROOT", project),
+        mock.patch("galera_swarm.cli.client.hosts.ROOT", project),
         mock.patch.object(Session, "run", autospec=True, side_effect=Session.run) as run,
     ):
         work(_deployed(project))

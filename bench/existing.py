@@ -15,10 +15,10 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from bench.stage import Stage, timed
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.plain import plain_servers
-from settings.model.database import Database
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.plain import plain_servers
+from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import sandbox
 from tests.e2e.ledger import endpoints_of, synced
 from tests.e2e.stack import Stack, dev_config

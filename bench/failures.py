@@ -15,8 +15,8 @@ from pymysql import MySQLError
 from bench.production import ROW_COLUMNS, UNREPLICATED, Data
 from bench.stage import Stage
 from bench.timeline import show, timed_log_lines
+from galera_swarm.services.backup.backup_agent.notebook import TABLE
 from providers.containers import require_container
-from services.backup.backup_agent.notebook import TABLE
 from tests.e2e.balancer_clients import balancer_ports, behind
 from tests.e2e.cluster import VOLUME, Cluster
 from tests.e2e.galera_service.random_sql import rows

@@ -10,8 +10,8 @@ from bench.backups import SETTINGS, job, rest_store, watched
 from bench.production import Data, require_disk, seeded
 from bench.stage import Stage
 from bench.timeline import show, timed_lines, timed_log_lines
-from services.backup.backup_agent.notebook import TABLE
-from settings.model.backup import Backup
+from galera_swarm.services.backup.backup_agent.notebook import TABLE
+from galera_swarm.settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import Agents
 from tests.e2e.galera_service.members import NOTES, RUN_DIR, SERVICE, Ledger, Members, docker
@@ -40,7 +40,7 @@ _FLOORS = {
 #: One comparison of all schemas and rows, without the agent's rests. The last line is its peak memory in KiB.
 _CHECKS = """
 import sys
-from services.checks.checks_agent import comparer, daemon
+from galera_swarm.services.checks.checks_agent import comparer, daemon
 comparer.REST_FACTOR, comparer._SCHEMA_SECONDS = 0, 86400
 login = daemon.Login(name=sys.argv[1], password=open("/run/secrets/galera_root_password").read()[:-1])
 sampler, checks, compared = daemon.Sampler(login), comparer.Comparer(login), 0

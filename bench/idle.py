@@ -4,7 +4,7 @@ import time
 from dataclasses import dataclass
 
 from bench.stage import Stage
-from settings.model.monitoring import Monitoring
+from galera_swarm.settings.model.monitoring import Monitoring
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster, Member
 

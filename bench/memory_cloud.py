@@ -7,8 +7,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-from sandbox.api import serve
-from sandbox.api.memory import MemoryDriver
+from galera_swarm.sandbox.api import serve
+from galera_swarm.sandbox.api.memory import MemoryDriver
 
 #: Both the user name and the API key.
 LOGIN = "crowd"

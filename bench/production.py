@@ -16,8 +16,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from settings import sizing, stack_file
-from settings.model import StackConfig
+from galera_swarm.settings import sizing, stack_file
+from galera_swarm.settings.model import StackConfig
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.backups import BESIDE

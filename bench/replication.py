@@ -23,11 +23,11 @@ from pathlib import Path
 from bench.database import sysbench
 from bench.database.beside import container_seconds
 from bench.stage import Stage
-from services.replication.replication_agent.copying import copy_databases
-from services.replication.replication_agent.replica import Replica
-from services.replication.replication_agent.server import Login, Server
-from settings.model.backup import Backup
-from settings.model.database import Database
+from galera_swarm.services.replication.replication_agent.copying import copy_databases
+from galera_swarm.services.replication.replication_agent.replica import Replica
+from galera_swarm.services.replication.replication_agent.server import Login, Server
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.galera_service.sources import Source, source_server
@@ -44,9 +44,9 @@ _VALUES = "seq, CRC32(seq) % 100000, NOW() - INTERVAL seq SECOND, seq / 7, MD5(s
 #: Imports nothing but the agent, so that the peak memory is the copy's. Prints it in KiB.
 _COPY = """
 import json, re, sys
-from services.replication.replication_agent.copying import copy_databases
-from services.replication.replication_agent.replica import Replica
-from services.replication.replication_agent.server import Login
+from galera_swarm.services.replication.replication_agent.copying import copy_databases
+from galera_swarm.services.replication.replication_agent.replica import Replica
+from galera_swarm.services.replication.replication_agent.server import Login
 source, member, database = json.load(sys.stdin)
 copy_databases(Login(**source).connect, Login(**member).connect, [database], lambda _: None)
 print(re.search(r"VmHWM:\\s*(\\d+)", open("/proc/self/status").read())[1])
@@ -54,8 +54,8 @@ print(re.search(r"VmHWM:\\s*(\\d+)", open("/proc/self/status").read())[1])
 #: The same for a comparison with every member. Prints the seconds too.
 _COMPARE = """
 import json, re, sys, time
-from services.replication.replication_agent.compare import compare
-from services.replication.replication_agent.server import Login
+from galera_swarm.services.replication.replication_agent.compare import compare
+from galera_swarm.services.replication.replication_agent.server import Login
 logins, database = json.load(sys.stdin)
 source, member, *others = (Login(**one).connect() for one in logins)
 begun = time.monotonic()

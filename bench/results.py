@@ -9,8 +9,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from tools.terminal.device import Text
-from tools.terminal.layout import Table
+from galera_swarm.workstation.terminal.device import Text
+from galera_swarm.workstation.terminal.layout import Table
 
 DIRECTORY = Path(__file__).resolve().parent / "results"
 

@@ -32,7 +32,7 @@ from bench.import_time import import_time
 from bench.replication import replication
 from bench.stage import Stage, timed
 from bench.typed import typed
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e import pools
 from tests.e2e.balancer_clients import balancer_ports, writers
 from tests.e2e.cloud import bring_images, sandbox

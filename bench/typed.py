@@ -9,9 +9,9 @@ import sys
 from functools import partial
 
 from bench.stage import Stage, run_command, timed
-from operations.deploy.engine_run import EngineStack
-from operations.deploy.stack_config import effective_config
-from operations.lifecycle.exclusive import changing
+from galera_swarm.cli.operations.deploy.engine_run import EngineStack
+from galera_swarm.cli.operations.deploy.stack_config import effective_config
+from galera_swarm.cli.operations.lifecycle.exclusive import changing
 from tests.e2e.cloud import sandbox_up
 from tests.e2e.stack import ROOT, Stack, dev_config
 

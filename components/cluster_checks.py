@@ -81,7 +81,9 @@ class ClusterChecks(pulumi.ComponentResource):
 
 def agent_bundle() -> str:
     """Return the script with which the container starts."""
-    return python_bundle(Path(__file__).resolve().parents[1] / "services" / "checks", into="/opt/checks")
+    return python_bundle(
+        Path(__file__).resolve().parents[1] / "galera_swarm" / "services" / "checks", into="/opt/checks"
+    )
 
 
 def agent_config(members: str, root_password: str, authority: str | None) -> str:

@@ -15,11 +15,17 @@ import pulumi
 from components.host.scripts import settings_for
 from components.server_plan import host_plan
 from components.swarm_service import SwarmServiceArgs, spec_digest
+from galera_swarm.settings import Server, Settings
+from galera_swarm.settings.data_changes import losses
+from galera_swarm.settings.last_copy import (
+    Verdict,
+    Volatile,
+    ephemeral_database,
+    judge_restart,
+    memory_namespace,
+)
+from galera_swarm.settings.stored import State, wanted
 from providers.softlayer.guest_diff import Effect, compare
-from settings import Server, Settings
-from settings.data_changes import losses
-from settings.last_copy import Verdict, Volatile, ephemeral_database, judge_restart, memory_namespace
-from settings.stored import State, wanted
 
 #: Begins the warnings that `galera-swarm up` asks about (`operations/deploy/changes.py`).
 LOSS = "affects stored data: "

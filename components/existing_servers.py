@@ -18,13 +18,13 @@ from pulumi_command import remote
 from components.host.component import DIAL_ERROR_LIMIT, PER_DIAL_TIMEOUT
 from components.machine import Fleet, Machine, Source
 from components.preflight import Survey, Surveyed, report, survey_existing
+from galera_swarm.settings import Settings
+from galera_swarm.settings.model.existing import ExistingServer as Entry
 from providers.existing import ExistingServer, ExistingServerArgs
 from providers.ssh import Login, SshInputs
 from providers.ssh.key_server import serve_keys
 from providers.ssh.tunnel import local_port
 from providers.topology import ServerIdentity, TopologyGuard
-from settings import Settings
-from settings.model.existing import ExistingServer as Entry
 
 T = TypeVar("T")
 

@@ -2,10 +2,10 @@
 
 from collections.abc import Iterator
 
+from galera_swarm.settings import Problem
+from galera_swarm.settings.checks import Check, Context
+from galera_swarm.settings.problems import show
 from providers.swarm.image_tags import HUB, missing, registry_named, split
-from settings import Problem
-from settings.checks import Check, Context
-from settings.problems import show
 
 
 def exist(context: Context) -> Iterator[Problem]:

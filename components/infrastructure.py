@@ -13,10 +13,10 @@ from components.overlay_network import OverlayNetwork
 from components.server import Server
 from components.server_plan import registry_accounts
 from components.swarm import Swarm
+from galera_swarm.settings import Settings
+from galera_swarm.settings.sizing import Hardware
 from providers.ssh import SshInputs
 from providers.swarm import PinnedImage, PinnedImageArgs
-from settings import Settings
-from settings.sizing import Hardware
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -2,8 +2,8 @@
 
 import pulumi
 
-from settings import Settings
-from settings.deployed import STACK, deployed_resources
+from galera_swarm.settings import Settings
+from galera_swarm.settings.deployed import STACK, deployed_resources
 
 
 class LastOutputs(pulumi.StackReference):

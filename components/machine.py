@@ -11,9 +11,9 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
+from galera_swarm.settings.sizing import Hardware
 from providers.ssh import SshInputs
 from providers.topology import ServerIdentity, TopologyGuard
-from settings.sizing import Hardware
 
 
 @dataclass(frozen=True, kw_only=True)

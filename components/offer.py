@@ -8,9 +8,9 @@ from typing import Any
 import pulumi
 
 from components.server_plan import keyless_order
+from galera_swarm.settings import Settings
 from providers.softlayer.offer import offer
 from providers.topology import Topology, TopologyArgs, moves
-from settings import Settings
 
 
 def show_offer(settings: Settings, topology: TopologyArgs, deployed: pulumi.StackReference) -> object:

@@ -16,10 +16,10 @@ from components.placement_groups import placement_groups
 from components.security_group import security_group
 from components.server_plan import guest_args, instance_type, is_unjudged, keyless_order, server_identity
 from components.ssh_key import SshKeyPair, key_pair
+from galera_swarm.settings import Settings
 from providers.softlayer import SshKey, SshKeyArgs, VirtualGuest, VirtualGuestArgs
 from providers.ssh import HostKey, HostKeyArgs
 from providers.topology import TopologyGuard
-from settings import Settings
 
 _NO_USER_FILES = ("-F", "/dev/null", "-o", "GlobalKnownHostsFile=/dev/null")
 

@@ -8,8 +8,8 @@ import pulumi
 from components.galera import Cluster, SqlObjects
 from components.server import Server
 from components.swarm import Swarm
+from galera_swarm.settings import Settings
 from providers.swarm import SwarmNode
-from settings import Settings
 
 
 def export(

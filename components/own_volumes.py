@@ -3,7 +3,7 @@
 import pulumi
 
 from components.swarm_service import SERVER_LABEL, SwarmServiceArgs
-from settings import Settings
+from galera_swarm.settings import Settings
 
 _PINNED = f"node.labels.{SERVER_LABEL}=="
 

@@ -2,8 +2,8 @@
 
 import pulumi
 
+from galera_swarm.settings import Settings
 from providers.softlayer import PlacementGroup, PlacementGroupArgs
-from settings import Settings
 
 
 def placement_groups(settings: Settings, opts: pulumi.ResourceOptions) -> dict[str, pulumi.Output[int]]:

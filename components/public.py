@@ -8,8 +8,8 @@ from components.offer import show_offer
 from components.stack import deploy
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import Port, ReadinessCheck, SwarmService, SwarmServiceArgs
+from galera_swarm.settings import Settings, load
 from providers.secrets import RandomPassword, RandomPasswordArgs
-from settings import Settings, load
 
 __all__ = [
     "CLOUD_ACCOUNT",

@@ -10,8 +10,8 @@ from collections.abc import Collection
 
 import pulumi
 
-from settings import Settings
-from settings.changes import recorded
+from galera_swarm.settings import Settings
+from galera_swarm.settings.changes import recorded
 
 _GUARDED_TYPES = re.compile(
     ":(VirtualGuest|ExistingServer|SshKey|SwarmInit|SwarmNode|Authority|RandomPassword"

@@ -18,13 +18,13 @@ from components.galera.tls import trusted_by_own_clients
 from components.infrastructure import Infrastructure, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
+from galera_swarm.settings.binary_log import cluster_domain
+from galera_swarm.settings.model.replication import ReplicationSource
 from providers.replication import PROGRAM, ReplicationStarted, ReplicationStartedArgs, agent_name
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
-from settings.binary_log import cluster_domain
-from settings.model.replication import ReplicationSource
 
-_SOURCES = Path(__file__).resolve().parents[1] / "services" / "replication"
+_SOURCES = Path(__file__).resolve().parents[1] / "galera_swarm" / "services" / "replication"
 _CONTAINER_DIR = PROGRAM.rpartition("/")[0]
 _MEMORY_MB = 512
 

@@ -21,14 +21,14 @@ from components.own_volumes import guard_volumes
 from components.renamed_resources import rename_check
 from components.server import Server
 from components.swarm_service import SwarmService
+from galera_swarm.settings import Settings
+from galera_swarm.settings.changes import RECORD, differences, recorded
+from galera_swarm.settings.data_changes import switched_off
 from providers.destroy_guard import DestroyGuard, DestroyGuardArgs
 from providers.forced_replacement import DEPLOYED_AS
 from providers.lock.plain_run import SUPERVISED, PlainRun
 from providers.lock.server_lock import LockedError
 from providers.lock.servers import servers_of, stack_outputs
-from settings import Settings
-from settings.changes import RECORD, differences, recorded
-from settings.data_changes import switched_off
 
 _USER_PASSWORD = ":SqlObjects$pulumi-python:dynamic/secrets:RandomPassword::"  # noqa: S105 - a part of a URN
 #: How the types of the stack's own resources begin. A user's dynamic resources and passwords do not match:

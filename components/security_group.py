@@ -6,8 +6,8 @@ import pulumi
 
 from components.host import FirewallPlan
 from components.server_plan import host_plan
+from galera_swarm.settings import Settings
 from providers.softlayer import SecurityGroup, SecurityGroupArgs, mark_of
-from settings import Settings
 
 
 def group_rules(plan: FirewallPlan) -> list[dict[str, Any]]:

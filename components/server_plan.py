@@ -9,13 +9,13 @@ import pulumi
 
 from components.host import DiskPlan, EnginePlan, ExistingPlan, FirewallPlan, HostPlan, TimePlan
 from components.host.images import RegistryAccount
+from galera_swarm.settings import Server, Settings
+from galera_swarm.settings.model.host import DataDisk
+from galera_swarm.settings.ports import ports_of, swarm_ports
 from providers.softlayer import VirtualGuestArgs, mark_of
 from providers.softlayer.guest_inputs import GuestInputs, has_local_disks
 from providers.stateless import changed
 from providers.topology import ServerIdentity
-from settings import Server, Settings
-from settings.model.host import DataDisk
-from settings.ports import ports_of, swarm_ports
 
 #: The only time server that a server without a public interface reaches by itself.
 IBM_TIME_SERVER = "servertime.service.softlayer.com"

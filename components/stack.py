@@ -20,8 +20,8 @@ from components.stack_infrastructure import declare_infrastructure
 from components.stack_services import Services, declare_services
 from components.stack_topology import guard_topology, planned_topology, record_topology
 from components.swarm_api import check_environment
+from galera_swarm.settings import Settings
 from providers.topology import TopologyArgs
-from settings import Settings
 
 #: Called with the settings, the planned topology, and a reference to the stack as last deployed.
 PlanCallback = Callable[[Settings, TopologyArgs, pulumi.StackReference], object]

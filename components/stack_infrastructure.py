@@ -10,11 +10,11 @@ from components.server import Server, ServerArgs
 from components.server_plan import host_plan, registry_accounts
 from components.swarm import Swarm, SwarmArgs
 from components.swarm_api import swarm_api
+from galera_swarm.settings import Settings
 from providers.swarm import SwarmPeers, SwarmPeersArgs
 from providers.topology import (
     TopologyGuard,
 )
-from settings import Settings
 
 
 def declare_infrastructure(

@@ -15,6 +15,7 @@ from components.galera import Cluster
 from components.infrastructure import Infrastructure
 from components.machine import Fleet
 from components.wordpress import kept_uploads
+from galera_swarm.settings import Settings
 from providers.topology import (
     TopologyArgs,
     TopologyGuard,
@@ -22,7 +23,6 @@ from providers.topology import (
     TopologySettled,
     TopologySettledArgs,
 )
-from settings import Settings
 
 
 def planned_topology(settings: Settings, fleet: Fleet) -> TopologyArgs:

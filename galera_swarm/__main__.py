@@ -2,6 +2,6 @@
 
 import sys
 
-from galera_swarm.command_line import main
+from galera_swarm.launcher.command_line import main
 
 sys.exit(main())

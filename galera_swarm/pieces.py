@@ -15,8 +15,8 @@ import warnings
 from pathlib import Path
 from typing import Any
 
-from galera_swarm import carried
-from galera_swarm.pin import MARKER
+from galera_swarm.launcher import carried
+from galera_swarm.launcher.pin import MARKER
 
 _PACKAGES = ("components", "providers", "settings")
 #: The program does not import these packages, but they come onto the path with the others.

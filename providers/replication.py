@@ -12,12 +12,12 @@ from typing import Any, ClassVar
 import pulumi
 from pulumi.dynamic import CreateResult, UpdateResult
 
+from galera_swarm.services.replication.replication_agent.report import Report
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.containers import NOT_RUNNING, require_container
 from providers.patience import ANSWER_SECONDS, NotYet, Patience, size_text
 from providers.ssh import Session, SshError, SshInputs, Target, connect
 from providers.stateless import StatelessProvider, without_provider
-from services.replication.replication_agent.report import Report
 
 #: The agent's command line in its container.
 PROGRAM = "/opt/galera-swarm-replication/do"

@@ -7,7 +7,7 @@ from functools import cache
 from pathlib import Path
 
 _ROOT = Path(__file__).resolve().parents[1]
-SOURCE = _ROOT / "services" / "galera"
+SOURCE = _ROOT / "galera_swarm" / "services" / "galera"
 #: These stay subdirectories, since their scripts replace others of the same name.
 OVERLAYS = ("etcd", "percona")
 

@@ -1,7 +1,7 @@
 """Renders a command's output as it would appear in a pipe."""
 
-from tools.terminal.device import PIPE
-from tools.terminal.layout import Part, lay_out
+from galera_swarm.workstation.terminal.device import PIPE
+from galera_swarm.workstation.terminal.layout import Part, lay_out
 
 
 def piped(*parts: Part) -> list[str]:

@@ -1,6 +1,6 @@
 """The privileges that the manual tells users to give the replication account."""
 
-from services.replication.replication_agent.checks_privileges import (
+from galera_swarm.services.replication.replication_agent.checks_privileges import (
     grant_statement,
     to_cut_over,
     to_release_tables,

@@ -12,7 +12,7 @@ from dataclasses import replace
 from bench.database.contest import Setup, in_turns, mean_of, our_cluster, with_variables
 from bench.database.sysbench import build
 from bench.stage import Stage
-from settings.model.backup import Backup
+from galera_swarm.settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.balancers import IMAGE as BALANCER
 from tests.e2e.galera_service.members import Members

@@ -24,7 +24,7 @@ from bench.database.sysbench import (
     writing_transactions,
 )
 from bench.stage import Stage
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.balancers import IMAGE as BALANCER

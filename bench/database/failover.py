@@ -12,7 +12,7 @@ from bench.database.stock import StockCluster
 from bench.promised_times import check_rto
 from bench.stage import Stage
 from components.galera.timeouts import galera_environment
-from settings.model.database import Database
+from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.balancers import IMAGE as BALANCER
 from tests.e2e.galera_service.balancers import Balancers

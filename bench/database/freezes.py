@@ -8,7 +8,7 @@ from pathlib import Path
 
 from bench.stage import Stage
 from components.galera.timeouts import galera_environment
-from settings.model.database import Database
+from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
 

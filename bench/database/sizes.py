@@ -13,8 +13,8 @@ from dataclasses import replace
 from bench.database.contest import Setup, in_sliced_turns, mean_of, our_cluster
 from bench.database.sysbench import ACCOUNT, build, make_tables
 from bench.stage import Stage
-from settings import sizing
-from settings.model import StackConfig
+from galera_swarm.settings import sizing
+from galera_swarm.settings.model import StackConfig
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.balancers import IMAGE as BALANCER
 from tests.e2e.galera_service.members import Members

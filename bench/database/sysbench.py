@@ -10,12 +10,12 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from sandbox.nodes.base_system import BaseSystems
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.errors import HostError
-from sandbox.nodes.image_sources import BOOKWORM
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.progress import Progress
+from galera_swarm.sandbox.nodes.base_system import BaseSystems
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.errors import HostError
+from galera_swarm.sandbox.nodes.image_sources import BOOKWORM
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.progress import Progress
 from tests.e2e.galera_service.members import docker
 
 IMAGE = "galera-swarm-sysbench"

@@ -25,13 +25,13 @@ from components.host import KeptDirectory, KeptDirectoryArgs
 from components.infrastructure import Infrastructure, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import Health, Port, SwarmService, SwarmServiceArgs, Volume
+from galera_swarm.settings import Settings
+from galera_swarm.settings.stored import State, wanted
 from providers.aerospike import JoinedNode, JoinedNodeArgs, NodeInputs, StableCluster, StableClusterArgs
 from providers.aerospike.joined_node import CLUSTER_LABEL
 from providers.aerospike.restart_check import NodeCopies, NodeCopiesArgs
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.topology import KeptCopies
-from settings import Settings
-from settings.stored import State, wanted
 
 #: The first nodes are the mesh seeds. They are removed last, and with two of them one may fail.
 SEEDS = 2

@@ -10,7 +10,7 @@ from components.swarm_file import SwarmFile
 from components.swarm_service import Health, ReadinessCheck, SwarmService, SwarmServiceArgs
 
 _ROOT = Path(__file__).resolve().parents[2]
-_AGENT = _ROOT / "services" / "aerospike" / "discovery"
+_AGENT = _ROOT / "galera_swarm" / "services" / "aerospike" / "discovery"
 _PROTOCOL = _ROOT / "providers" / "aerospike" / "info_protocol.py"
 #: Where containers find their secret files.
 SECRETS = "/run/secrets"

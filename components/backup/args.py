@@ -7,8 +7,8 @@ import pulumi
 
 from components.infrastructure import ServiceHost
 from components.swarm_file import SwarmFile
+from galera_swarm.settings.model.backup import BackupKeep, BackupSource, BackupStore
 from providers.ssh import SshInputs
-from settings.model.backup import BackupKeep, BackupSource, BackupStore
 
 
 @dataclass(frozen=True, kw_only=True)

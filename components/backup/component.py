@@ -23,7 +23,7 @@ from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmServi
 from providers.backup import BackupTools, BackupToolsArgs
 from providers.backup.password import RepositoryPassword, RepositoryPasswordArgs
 
-_SCRIPTS = Path(__file__).resolve().parents[2] / "services" / "backup"
+_SCRIPTS = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "backup"
 _INSIDE = "/opt/galera-swarm-backup"
 _TOOLS = "backup-tools"
 _DISK = "/opt/backup-store"

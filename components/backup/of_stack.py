@@ -10,8 +10,8 @@ from components.galera import Cluster
 from components.galera.ordered import Galera
 from components.galera.tls import trusted_by_own_clients
 from components.infrastructure import Infrastructure
-from settings import Settings
-from settings.model.backup import BackupStore
+from galera_swarm.settings import Settings
+from galera_swarm.settings.model.backup import BackupStore
 
 
 def declare_backup(

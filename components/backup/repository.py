@@ -9,9 +9,9 @@ import pulumi
 from components.backup.args import BackupArgs
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
+from galera_swarm.settings.model.backup import BackupStore
 from providers.backup import BackupTools
 from providers.secrets import RandomPassword, RandomPasswordArgs
-from settings.model.backup import BackupStore
 
 _STORE = "backup-store"
 _SOURCE = "backup-source"

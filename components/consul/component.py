@@ -25,6 +25,8 @@ from components.consul.config import (
 from components.galera import HEALTH_PORT, Cluster
 from components.infrastructure import Infrastructure, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
+from galera_swarm.settings import Settings
+from galera_swarm.settings.model.consul import DATABASE_SERVICE
 from providers.consul import (
     AclSystem,
     AclSystemArgs,
@@ -37,10 +39,8 @@ from providers.consul import (
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from providers.swarm import HostNetwork, HostNetworkArgs
-from settings import Settings
-from settings.model.consul import DATABASE_SERVICE
 
-_SERVICE_FILES = Path(__file__).resolve().parents[2] / "services" / "consul"
+_SERVICE_FILES = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "consul"
 
 
 @dataclass(frozen=True, kw_only=True)

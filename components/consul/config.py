@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from settings.model.consul import DATABASE_SERVICE
+from galera_swarm.settings.model.consul import DATABASE_SERVICE
 
 #: How many Consul servers elect the first leader, even if there are five.
 FIRST_SERVERS = 3

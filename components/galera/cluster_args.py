@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 import pulumi
 
 from components.galera.tls import MemberTls
+from galera_swarm.settings.flavors import Name
 from providers.galera import InitScripts
 from providers.ssh import SshInputs
-from settings.flavors import Name
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -19,10 +19,10 @@ from components.galera.places import MemberService
 from components.galera.timeouts import galera_environment
 from components.galera.tls import member_tls
 from components.infrastructure import Infrastructure
+from galera_swarm.settings import Settings, sizing
+from galera_swarm.settings.binary_log import SERVER_ID_VARIABLE
+from galera_swarm.settings.existing import recorded_numbers
 from providers.galera import InitScripts
-from settings import Settings, sizing
-from settings.binary_log import SERVER_ID_VARIABLE
-from settings.existing import recorded_numbers
 
 #: Either mode; both have the same outputs.
 Cluster = Galera | HomogeneousGalera

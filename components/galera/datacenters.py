@@ -5,7 +5,7 @@ A segment is Galera's number for the members in one datacenter. Containers get i
 
 from collections.abc import Mapping
 
-from settings import Settings, datacenters
+from galera_swarm.settings import Settings, datacenters
 
 #: The template covers servers in blocks of this size, so that a scale-up within a block restarts no member.
 _STEP = 8

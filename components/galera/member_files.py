@@ -10,8 +10,8 @@ from components.galera.cluster_args import ClusterArgs
 from components.galera.script_bundle import bundle
 from components.galera.script_comments import without_comments
 from components.swarm_file import SwarmFile, SwarmFileArgs
+from galera_swarm.settings.flavors import Name
 from providers.secrets import RandomPassword, RandomPasswordArgs
-from settings.flavors import Name
 
 #: The container starts PROGRAM, which unpacks the scripts into INSIDE.
 INSIDE = "/opt/galera-swarm"
@@ -23,7 +23,7 @@ STOP_GRACE = "6h"
 CAPABILITIES = ("CAP_SYS_NICE",)
 #: Directories with a flavor's own scripts, which override MariaDB's.
 _FLAVOR_DIRECTORIES: Mapping[Name, tuple[str, ...]] = {"mariadb": (), "percona-xtradb-cluster": ("percona",)}
-_SCRIPTS = Path(__file__).resolve().parents[2] / "services" / "galera"
+_SCRIPTS = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "galera"
 #: The folders that group the scripts by job. A container has all scripts directly in INSIDE, where commands
 #: find them in members of every release.
 _FOLDERS = ("bootstrap", "election", "events", "peers", "routing", "server", "supervision", "transfer")

@@ -42,7 +42,7 @@ def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
 def agents_shared_code() -> dict[str, str]:
     """Return the files of services/agent_common, by the paths under which an agent imports them."""
     root = Path(__file__).resolve().parents[2]
-    paths = sorted((root / "services" / "agent_common").glob("*.py"))
+    paths = sorted((root / "galera_swarm" / "services" / "agent_common").glob("*.py"))
     return {path.relative_to(root).as_posix(): path.read_text("utf-8") for path in paths}
 
 

@@ -7,13 +7,13 @@ from typing import Any
 
 import pulumi
 
+from galera_swarm.settings.flavors import Name as FlavorName
+from galera_swarm.settings.model.database import DatabaseSchema
+from galera_swarm.settings.model.database import DatabaseUser as UserConfig
 from providers.galera import Database, DatabaseArgs, DatabaseUser, DatabaseUserArgs
 from providers.galera.user_provider import Grant
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
-from settings.flavors import Name as FlavorName
-from settings.model.database import DatabaseSchema
-from settings.model.database import DatabaseUser as UserConfig
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -13,9 +13,9 @@ import pulumi
 from components.certificate_authority import CertificateAuthority, CertificateAuthorityArgs
 from components.container_parts import Volume
 from components.infrastructure import Infrastructure, ServiceHost
+from galera_swarm.settings.model import database_names
 from providers.galera import TlsDemand, TlsFiles, TlsFilesArgs
 from providers.galera.tls_files import DEMANDED, VERIFIED_BY, WANTED
-from settings.model import database_names
 
 #: Where the members expect the files (services/galera/server/tls.sh).
 _INSIDE = "/etc/galera-swarm/tls"

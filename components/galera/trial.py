@@ -7,10 +7,10 @@ import pulumi
 from components.galera.cluster_args import ClusterArgs
 from components.galera.member_files import INSIDE, TRIAL, script_texts
 from components.galera.script_bundle import bundle
+from galera_swarm.settings.flavors import Name
+from galera_swarm.settings.sizing import GCACHE, REDO_LOG
 from providers.galera import MemberVolume, TriedConfiguration, TriedConfigurationArgs
 from providers.galera.tried_configuration import WITHOUT_TLS
-from settings.flavors import Name
-from settings.sizing import GCACHE, REDO_LOG
 
 #: The scripts that write a configuration and initialise a data directory.
 _NEEDED = ("member.sh", "flavor.sh", "server.sh", "birth.sh", "scripts.sh")

@@ -20,8 +20,8 @@ from components.host.scripts import (
     preparation_script,
     settings_for,
 )
+from galera_swarm.settings.stored import script_answer
 from providers.ssh.remote_command import command_line
-from settings.stored import script_answer
 
 DIAL_ERROR_LIMIT = 30
 """How often an SSH connection may fail before the run does;  a rebooting server needs a minute or two."""

@@ -2,6 +2,6 @@
 
 from components.load_balancer.component import LoadBalancer, declare_load_balancer
 from components.load_balancer.config import WRITER_PORT, SitePlan
-from settings.model.load_balancer import ALIAS
+from galera_swarm.settings.model.load_balancer import ALIAS
 
 __all__ = ["ALIAS", "WRITER_PORT", "LoadBalancer", "SitePlan", "declare_load_balancer"]

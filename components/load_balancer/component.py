@@ -31,14 +31,14 @@ from components.load_balancer.config import (
 from components.load_balancer.virtual_ip import declare_virtual_ip
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import Health, Port, SwarmService, SwarmServiceArgs
+from galera_swarm.settings.model.load_balancer import ALIAS
+from galera_swarm.settings.my_cnf import longest_idle_seconds
 from providers.load_balancer import ServingBalancer, ServingBalancerArgs
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
-from settings.model.load_balancer import ALIAS
-from settings.my_cnf import longest_idle_seconds
 
 _TYPE = "galera-swarm:load-balancer:LoadBalancer"
-_SERVICE_FILES = Path(__file__).resolve().parents[2] / "services" / "load_balancer"
+_SERVICE_FILES = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "load_balancer"
 _INSIDE = "/opt/galera-swarm"
 _CONFIG = "/usr/local/etc/haproxy"
 #: Uid and gid of HAProxy in its image.

@@ -8,7 +8,7 @@ import math
 from dataclasses import dataclass
 
 from components.load_balancer import client_address
-from settings.release_series import is_later
+from galera_swarm.settings.release_series import is_later
 
 #: Ports inside the container. The published ones are configurable.
 WRITER_PORT, READER_PORT, STATS_PORT, SITE_PORT = 6446, 6447, 8404, 8080

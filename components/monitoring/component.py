@@ -26,13 +26,13 @@ from components.swarm_service import (
     SwarmServiceArgs,
     Volume,
 )
+from galera_swarm.settings.model.monitoring import Alerts, Grafana
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
-from settings.model.monitoring import Alerts, Grafana
 
 _PROMETHEUS, _ALERTS, _GRAFANA = "monitoring", "monitoring-alerts", "monitoring-grafana"
 MEMBERS, SERVER = "monitoring-members", "monitoring-server"
-_RULES = Path(__file__).resolve().parents[2] / "services" / "monitoring" / "alerts.yml"
+_RULES = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "monitoring" / "alerts.yml"
 #: Uid and gid of `nobody`, which all the images run as.
 _NOBODY = 65534
 #: A mostly empty directory that every distribution has (FHS 3.0), mounted to measure the system disk.

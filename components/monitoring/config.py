@@ -13,8 +13,8 @@ import bcrypt
 
 from components.galera.ordered import HEALTH_PORT
 from components.load_balancer.config import STATS_USER
-from services.checks.checks_agent.report import METRICS_PORT
-from settings.model.monitoring import ACCOUNT
+from galera_swarm.services.checks.checks_agent.report import METRICS_PORT
+from galera_swarm.settings.model.monitoring import ACCOUNT
 
 #: The ports of Prometheus, Alertmanager, mysqld_exporter and node_exporter inside their containers.
 PAGE_PORT, ALERTS_PORT, MEMBERS_PORT, SERVER_PORT = 9090, 9093, 9104, 9100
@@ -77,7 +77,7 @@ SERVER_ARGUMENTS = (
     "--collector.filesystem.fs-types-exclude=^(proc|sysfs)$",
 )
 
-_PAGES = Path(__file__).resolve().parents[2] / "services" / "monitoring" / "pages"
+_PAGES = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "monitoring" / "pages"
 _SCRAPE_SECONDS = 15
 _ALERTMANAGER_METRICS = "alertmanager_notifications_(failed_)?total|process_.*"
 #: Leaves out the `etcd_…` metrics of Swarm's Raft log, which would be mistaken for etcd's.

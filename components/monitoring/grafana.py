@@ -12,7 +12,7 @@ PORT = 3000
 OWNER = 472
 DATA = "/var/lib/grafana"
 
-_SERVICES = Path(__file__).resolve().parents[2] / "services" / "monitoring"
+_SERVICES = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "monitoring"
 _PROVISIONING, _BOARDS = "/etc/grafana/provisioning", "/etc/grafana/dashboards"
 #: Files inside the container. The data source is a secret because it holds a password.
 START = "/etc/grafana/start.sh"

@@ -4,8 +4,8 @@ import json
 from collections.abc import Sequence
 from typing import Any
 
-from settings.model.monitoring import AlertMail, Alerts
-from settings.receivers import Receiver, receivers
+from galera_swarm.settings.model.monitoring import AlertMail, Alerts
+from galera_swarm.settings.receivers import Receiver, receivers
 
 #: Inhibit rules as (cause, suppressed alerts, labels that must match), so that one incident notifies once.
 _INHIBITS: Sequence[tuple[str, Sequence[str], Sequence[str]]] = (

@@ -18,10 +18,10 @@ from components.monitoring import config, engine
 from components.monitoring.component import MEMBERS, SERVER, Monitoring, MonitoringArgs, made_password
 from components.monitoring.config import Target, Targets
 from components.monitoring.trial import Trial
+from galera_swarm.settings.model import monitoring_place
+from galera_swarm.settings.model.monitoring import ACCOUNT
+from galera_swarm.settings.model.monitoring import Monitoring as MonitoringSection
 from providers.galera import DatabaseUser, DatabaseUserArgs
-from settings.model import monitoring_place
-from settings.model.monitoring import ACCOUNT
-from settings.model.monitoring import Monitoring as MonitoringSection
 
 #: The members' extra port, which answers when clients have used up all connections
 #: (services/galera/server/flavor.sh).

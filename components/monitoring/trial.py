@@ -10,6 +10,9 @@ import pulumi
 
 from components.infrastructure import Infrastructure
 from components.server import Server
+from galera_swarm.settings.model import monitoring_place
+from galera_swarm.settings.model.monitoring import Alerts
+from galera_swarm.settings.receivers import receivers
 from providers.monitoring import (
     TriedPorts,
     TriedPortsArgs,
@@ -18,9 +21,6 @@ from providers.monitoring import (
     TriedRules,
     TriedRulesArgs,
 )
-from settings.model import monitoring_place
-from settings.model.monitoring import Alerts
-from settings.receivers import receivers
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -17,6 +17,8 @@ from typing import Any
 
 from components.preflight.facts import Facts
 from components.preflight.finding import Finding
+from galera_swarm.settings.model.existing import ExistingServer
+from galera_swarm.settings.ssh_alias import alias_advice
 from providers.ssh import (
     AccessDeniedError,
     HostKeyChangedError,
@@ -32,8 +34,6 @@ from providers.ssh.agent import DEFAULT_KEYS, is_known_host, needs_agent
 from providers.ssh.connection import offered_keys
 from providers.ssh.remote_command import START_UP_ADVICE
 from providers.ssh.tunnel import open_now
-from settings.model.existing import ExistingServer
-from settings.ssh_alias import alias_advice
 
 SUPPORTED_SYSTEMS = "use a server with Debian, Ubuntu, Rocky Linux, CentOS Stream or RHEL"
 _FACTS_SECONDS = 120.0

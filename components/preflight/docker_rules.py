@@ -9,8 +9,8 @@ from collections.abc import Iterator, Sequence
 
 from components.preflight.contact import Contact
 from components.preflight.finding import Finding
+from galera_swarm.settings import Settings
 from providers.swarm import docker_releases
-from settings import Settings
 
 _OWN_PACKAGES = "install Docker's own packages before the first `up` (docs/how-to/upgrade-docker.md)"
 OLDEST_DOCKER = (20, 10)

@@ -23,12 +23,12 @@ from components.preflight.contact import (
 )
 from components.preflight.finding import Finding
 from components.server_plan import host_plan
+from galera_swarm.settings import Settings, sizing
+from galera_swarm.settings.checks.names import is_address
+from galera_swarm.settings.existing import order_of
+from galera_swarm.settings.model.existing import ExistingServer
+from galera_swarm.settings.ports import ports_of
 from providers.ssh import Login
-from settings import Settings, sizing
-from settings.checks.names import is_address
-from settings.existing import order_of
-from settings.model.existing import ExistingServer
-from settings.ports import ports_of
 
 DEFAULT_MTU = 1500
 

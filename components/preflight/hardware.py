@@ -11,8 +11,8 @@ from typing import Any
 from components.preflight.contact import Contact
 from components.preflight.finding import Finding
 from components.preflight.rules import DISK_LIMIT
-from settings import Settings
-from settings.sizing import GCACHE, REDO_LOG, Hardware
+from galera_swarm.settings import Settings
+from galera_swarm.settings.sizing import GCACHE, REDO_LOG, Hardware
 
 #: Each field's key in the record, its fact, and its unit in messages.
 _FIELDS = {

@@ -15,9 +15,9 @@ from http import HTTPStatus
 from components.preflight.contact import Contact
 from components.preflight.finding import Finding
 from components.preflight.reach import sources
+from galera_swarm.settings import Settings, running
 from providers.ssh import Session, SshError
 from providers.swarm.image_tags import HUB, LONGEST_ANSWER, Reply, look_up, registry_named, split
-from settings import Settings, running
 
 #: curl's exit statuses for an unknown host, a failed connection, and its timeout.
 _UNREACHABLE = (6, 7, 28)

@@ -14,8 +14,8 @@ from typing import Any
 
 from components.preflight.contact import Contact
 from components.preflight.finding import Finding
-from settings import Settings
-from settings.existing import recorded_numbers
+from galera_swarm.settings import Settings
+from galera_swarm.settings.existing import recorded_numbers
 
 _RUNBOOK = "docs/runbooks/servers.md"
 

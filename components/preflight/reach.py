@@ -15,9 +15,9 @@ from components.host.script import shell
 from components.preflight.contact import Contact
 from components.preflight.facts import Facts
 from components.preflight.finding import Finding
+from galera_swarm.settings import Settings
 from providers.ssh import SshError
 from providers.swarm.image_tags import HUB, split
-from settings import Settings
 
 _SWARM_PORTS = (2377, 7946)
 #: A closed port in every container: the refusal shows that TCP works, and no service logs the attempt.

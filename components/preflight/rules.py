@@ -14,11 +14,11 @@ from components.host.features import REMEDIES
 from components.host.plan import DATA_ROOT, Feature
 from components.preflight.contact import SUPPORTED_SYSTEMS, Contact
 from components.preflight.finding import Finding
+from galera_swarm.settings import Settings
+from galera_swarm.settings.ports import OpenPort
+from galera_swarm.settings.sizing import SYSTEM_MB
 from providers.existing import UNINSTALL
 from providers.existing.mounts import ENCRYPTED_MOUNTS, HOW_TO_MOUNT
-from settings import Settings
-from settings.ports import OpenPort
-from settings.sizing import SYSTEM_MB
 
 #: Seconds. Certificates depend on this workstation's clock, point-in-time recovery on the servers'.
 CLOCK_WARNING, CLOCK_LIMIT = 2, 60

@@ -26,11 +26,11 @@ from components.preflight.finding import Finding
 from components.preflight.group import DEFAULT_MTU, Group, Surveyed, disk_of
 from components.preflight.lost import has_only_staying_voters, obstacles
 from components.preflight.openssh import tried_with_openssh
+from galera_swarm.settings import Settings
+from galera_swarm.settings.model.existing import ExistingServer
+from galera_swarm.settings.sizing import Hardware
 from providers.ssh import HostKeyChangedError, Login, Session
 from providers.swarm.docker_releases import needs_alpn
-from settings import Settings
-from settings.model.existing import ExistingServer
-from settings.sizing import Hardware
 
 #: Seconds for a server to answer; one that another provider has just created may still be booting.
 ANSWER_SECONDS, BOOT_SECONDS = 8.0, 180.0

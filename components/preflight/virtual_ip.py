@@ -7,9 +7,9 @@ from collections.abc import Mapping, Sequence
 
 from components.preflight.contact import Contact
 from components.preflight.finding import Finding
+from galera_swarm.settings import Settings
 from providers.load_balancer.virtual_ip import broken, unfit, views
 from providers.ssh import SshError
-from settings import Settings
 
 
 def findings(servers: Sequence[Contact], private_ips: Mapping[str, str], settings: Settings) -> list[Finding]:

@@ -19,12 +19,12 @@ from components.load_balancer import WRITER_PORT, LoadBalancer, SitePlan
 from components.swarm_file import SwarmFile
 from components.swarm_service import Health, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
 from components.wordpress.files import ENVIRONMENT, INSIDE, WEB_ROOT, DatabaseTrust, SiteFiles
+from galera_swarm.settings import Settings
+from galera_swarm.settings.model.database import DatabaseSchema, DatabaseUser, Grant
+from galera_swarm.settings.model.wordpress import WordPress
+from galera_swarm.settings.stored import State
 from providers.ssh import SshInputs
 from providers.wordpress import InstalledSite, InstalledSiteArgs
-from settings import Settings
-from settings.model.database import DatabaseSchema, DatabaseUser, Grant
-from settings.model.wordpress import WordPress
-from settings.stored import State
 
 _UPLOADS = f"{WEB_ROOT}/wp-content/uploads"
 #: The service of the stateless replicas, that of the replica with the uploads, and the DNS alias of both.

@@ -9,8 +9,8 @@ from typing import Any
 import pulumi
 
 from components.swarm_file import SwarmFile, SwarmFileArgs
+from galera_swarm.settings.model.wordpress import Uploads, WordPress
 from providers.secrets import RandomPassword, RandomPasswordArgs
-from settings.model.wordpress import Uploads, WordPress
 
 #: The scripts' directory and the document root inside the container.
 INSIDE, WEB_ROOT = "/opt/galera-swarm", "/var/www/html"
@@ -20,7 +20,7 @@ PHP_DEFAULTS, PHP_SETTINGS = f"{INSIDE}/php-defaults", f"{INSIDE}/php"
 _MUST_USE = f"{WEB_ROOT}/wp-content/mu-plugins"
 #: Uid and gid of the web server in the image.
 _WWW_DATA = 33
-_SCRIPTS = Path(__file__).resolve().parents[2] / "services" / "wordpress"
+_SCRIPTS = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "wordpress"
 #: The files from that directory that every replica gets, each with its path in the container and its mode.
 REPLICA_FILES = (
     ("start", f"{INSIDE}/start", 0o555),

@@ -14,13 +14,13 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any
 
+from galera_swarm.services.agent_common.masking import printable
+from galera_swarm.services.agent_common.quoting import identifier, literal
 from providers.containers import find_container
 from providers.galera.errors import GaleraError
 from providers.galera.running_members import PATIENCE_SECONDS
 from providers.galera.upgrade_path import UNTOUCHED
 from providers.ssh import SshError, Target, connect
-from services.agent_common.masking import printable
-from services.agent_common.quoting import identifier, literal
 
 _SECONDS = 120
 _OWN_MODE = re.compile(r"(?im)^\s*(loose[-_])?wsrep[-_]mode\s*=")

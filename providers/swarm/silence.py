@@ -11,7 +11,7 @@ from providers.swarm.errors import SwarmError
 #: Seconds to wait while no server answers.
 SILENCE_SECONDS = 60.0
 #: An environment variable that declares unreachable servers permanently lost. It is set by the operator, or
-#: when the whole stack is destroyed. Must match tools/environment.py.
+#: when the whole stack is destroyed. Must match workstation/environment.py.
 SILENT_VARIABLE, SILENT_ARE_GONE = "GALERA_SWARM_SILENT", "gone"
 
 

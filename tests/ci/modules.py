@@ -334,7 +334,9 @@ MODULES = (
     Module("galera_stack/upgrade", 12, 6, f"{_members('server/upgrade')} providers/galera/upgrade_path.py"),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
     Module("existing_servers", 11, 22, _EXISTING),
-    Module("login_habits", 35, 41, "providers/ssh/remote_command.py providers/ssh/path/ tools/proxies.py"),
+    Module(
+        "login_habits", 35, 41, "providers/ssh/remote_command.py providers/ssh/path/ workstation/proxies.py"
+    ),
     Module("first_use", 16, 26, _FIRST_USE),
     Module(
         "existing_repairs",
@@ -433,7 +435,9 @@ MODULES = (
         "new_repository", 6, 19, "components/backup/ components/swarm_service.py components/service_spec.py"
     ),
     Module("readme_elsewhere", 40, 39, "README.md tests/e2e/fresh_machine.py", alone=True),
-    Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),
+    Module(
+        "install", 7, 13, "galera_swarm/ workstation/install/ pyproject.toml docs/tutorial/quick", alone=True
+    ),
     Module(
         "make",
         12,

@@ -17,8 +17,8 @@ from SoftLayer.auth import BasicAuthentication
 from SoftLayer.CLI import core, environment
 from SoftLayer.transports import XmlRpcTransport
 
-from sandbox.api import Server, rest, serve
-from sandbox.api.memory import MemoryDriver
+from galera_swarm.sandbox.api import Server, rest, serve
+from galera_swarm.sandbox.api.memory import MemoryDriver
 from tests.memory import keep_temporary_files_in_memory
 
 keep_temporary_files_in_memory()

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from operations.errors import OperationError
-from operations.guests import __main__ as command
-from operations.guests.left import GUEST_TYPE, left
+from galera_swarm.cli.operations.errors import OperationError
+from galera_swarm.cli.operations.guests import __main__ as command
+from galera_swarm.cli.operations.guests.left import GUEST_TYPE, left
 from providers.softlayer.errors import CloudError, OrderDoubtError
 from providers.softlayer.traces import second_state
 from tests.contract.conftest import API_KEY, USERNAME, RunningCloud
@@ -37,7 +37,7 @@ def state(cloud: RunningCloud, monkeypatch: pytest.MonkeyPatch) -> list[str]:
             }
         return json.dumps(output)
 
-    monkeypatch.setattr("client.stack.pulumi", fake_pulumi)
+    monkeypatch.setattr("galera_swarm.cli.client.stack.pulumi", fake_pulumi)
     return known
 
 
@@ -125,7 +125,9 @@ def test_without_a_state_the_account_is_queried_without_pulumi(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    monkeypatch.setattr("client.stack.pulumi", lambda *_: pytest.fail("the engine does not know the stack"))
+    monkeypatch.setattr(
+        "galera_swarm.cli.client.stack.pulumi", lambda *_: pytest.fail("the engine does not know the stack")
+    )
     monkeypatch.setenv("SL_API_KEY", API_KEY)
     assert begin(config_file) == 0
     ours = guests().create(guest_props(cloud)).id
@@ -160,7 +162,7 @@ def test_nobody_to_ask_is_no_all_clear(
     missing: str,
 ) -> None:
     given = {f"galera-swarm:{name}": {"value": json.dumps(section)} for name, section in config.items()}
-    monkeypatch.setattr("client.stack.pulumi", lambda *_: json.dumps(given))
+    monkeypatch.setattr("galera_swarm.cli.client.stack.pulumi", lambda *_: json.dumps(given))
     with pytest.raises(OperationError, match=missing):
         left(STACK)
     assert command.main(["left", "--stack", STACK]) == 1

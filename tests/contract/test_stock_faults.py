@@ -15,7 +15,7 @@ import SoftLayer
 from SoftLayer.auth import BasicAuthentication
 from SoftLayer.transports import XmlRpcTransport
 
-from sandbox.api.records import now
+from galera_swarm.sandbox.api.records import now
 from tests.contract.conftest import API_KEY, USERNAME, RunningCloud
 from tests.contract.stock import AMBIGUOUS, LOOKUP, gone, place, ready, until
 
@@ -34,8 +34,8 @@ def test_a_restart_keeps_orders_and_ends_what_was_under_way(cloud: RunningCloud)
 SERVE = """
 import sys, time
 from pathlib import Path
-from sandbox.api import serve
-from sandbox.api.memory import MemoryDriver
+from galera_swarm.sandbox.api import serve
+from galera_swarm.sandbox.api.memory import MemoryDriver
 options = dict(host="127.0.0.1", port=0, database=Path(sys.argv[1]), driver=MemoryDriver())
 with serve(**options, provision_seconds=0, username="sandbox", api_key="sandbox-key") as server:
     print(server.url, flush=True)
@@ -137,7 +137,7 @@ def test_an_order_can_be_pending_while_its_guest_is_not_seen(
         "domainName": "example.com",
         "categoryCode": "guest_core",
     }
-    monkeypatch.setattr("sandbox.api.cloud.now", lambda: now() + timedelta(hours=1))
+    monkeypatch.setattr("galera_swarm.sandbox.api.cloud.now", lambda: now() + timedelta(hours=1))
     assert not gone(client, guest_id)
     ready(client, guest_id)
 

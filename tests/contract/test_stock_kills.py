@@ -27,8 +27,8 @@ MOMENTS = (7, 157)
 SERVE = """
 import os, signal, sqlite3, sys
 from pathlib import Path
-from sandbox.api import serve
-from sandbox.api.memory import MemoryDriver
+from galera_swarm.sandbox.api import serve
+from galera_swarm.sandbox.api.memory import MemoryDriver
 
 connect, left, orders = sqlite3.connect, int(sys.argv[2]), 0
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from components.monitoring.config import PAGE_USER
 from tests.e2e.cloud import ROOT
 
-RULES = ROOT / "services" / "monitoring" / "alerts.yml"
+RULES = ROOT / "galera_swarm" / "services" / "monitoring" / "alerts.yml"
 _MEMBERS, _STACK = "galera_service/test_monitoring.py", "services/test_alerts.py"
 _CHECKS = "galera_service/test_checks.py"
 _REPLICA = "galera_service/test_replication_mysql.py"

@@ -11,11 +11,11 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, TextIO
 
-from sandbox.cli import serving
-from sandbox.nodes.layout import GUEST_LABEL, checkout_layout
-from settings.model.backup import Backup
-from settings.model.database import Database
-from settings.model.servers import DEFAULT_OS
+from galera_swarm.sandbox.cli import serving
+from galera_swarm.sandbox.nodes.layout import GUEST_LABEL, checkout_layout
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.database import Database
+from galera_swarm.settings.model.servers import DEFAULT_OS
 
 ROOT = Path(__file__).resolve().parents[2]
 CONTROL = "http://127.0.0.1:18080/control"
@@ -25,9 +25,9 @@ _BROUGHT_UP = _LOCKS / "e2e-sandbox"
 
 
 def sandbox(*words: str, timeout: float = 900) -> subprocess.CompletedProcess[str]:
-    """Run `python -m sandbox …` to its end."""
+    """Run `python -m galera_swarm.sandbox …` to its end."""
     return subprocess.run(
-        [sys.executable, "-m", "sandbox", *words],
+        [sys.executable, "-m", "galera_swarm.sandbox", *words],
         cwd=ROOT,
         capture_output=True,
         text=True,

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from operations.drill.crash import Victim, crash, kill
+from galera_swarm.cli.operations.drill.crash import Victim, crash, kill
 from tests.e2e.cloud import docker, node_container
 from tests.e2e.ledger import Endpoint, ask, endpoints_of, synced, wsrep
 from tests.e2e.stack import await_condition

@@ -8,7 +8,7 @@ be added to one of them.
 from collections.abc import Mapping
 from typing import Any
 
-from settings.model import StackConfig
+from galera_swarm.settings.model import StackConfig
 
 _DEFAULT = StackConfig()
 

@@ -4,7 +4,7 @@ import ssl
 
 import pymysql
 
-from sandbox.nodes.layout import PRIVATE_NETWORK
+from galera_swarm.sandbox.nodes.layout import PRIVATE_NETWORK
 from tests.e2e.cluster import Cluster
 from tests.e2e.packet_capture import WORD, capturing
 from tests.e2e.stack import Stack, await_condition

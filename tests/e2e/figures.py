@@ -13,7 +13,7 @@ from typing import Any
 from components.monitoring.config import OVERVIEW, PAGE_USER
 from tests.e2e.cloud import ROOT
 
-DASHBOARDS = ROOT / "services" / "monitoring" / "dashboards"
+DASHBOARDS = ROOT / "galera_swarm" / "services" / "monitoring" / "dashboards"
 _PLAINLY = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 

@@ -14,18 +14,18 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 
-from sandbox.nodes.base_system import BaseSystems
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.guest import machine_arguments
-from sandbox.nodes.host_facts import gather
-from sandbox.nodes.image_sources import SOURCES, Release
-from sandbox.nodes.images import Images
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.probe import choose_profile
-from sandbox.nodes.progress import Progress
+from galera_swarm.sandbox.nodes.base_system import BaseSystems
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.guest import machine_arguments
+from galera_swarm.sandbox.nodes.host_facts import gather
+from galera_swarm.sandbox.nodes.image_sources import SOURCES, Release
+from galera_swarm.sandbox.nodes.images import Images
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.probe import choose_profile
+from galera_swarm.sandbox.nodes.progress import Progress
+from galera_swarm.workstation.checkout import BIN
+from galera_swarm.workstation.install import engine_install, kept_builds
 from tests.e2e.cloud import ROOT, docker
-from tools.checkout import BIN
-from tools.install import engine_install, kept_builds
 
 #: What the README requires.
 REQUIRED_PACKAGES = "git make python3"

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from settings import Settings, parse, stack_file
+from galera_swarm.settings import Settings, parse, stack_file
 from tests.e2e.cloud import bring_images
 from tests.e2e.docker_keys import merged
 from tests.e2e.stack import ROOT, Stack, temporary_stack

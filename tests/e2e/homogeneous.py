@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from settings.model.etcd import Etcd
+from galera_swarm.settings.model.etcd import Etcd
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster, Member
 from tests.e2e.stack import Stack, temporary_stack

@@ -9,8 +9,8 @@ from typing import Any
 
 import pymysql
 
-from operations.drill import ledger
-from operations.drill.ledger import CLIENT_TIMEOUT_SECONDS
+from galera_swarm.cli.operations.drill import ledger
+from galera_swarm.cli.operations.drill.ledger import CLIENT_TIMEOUT_SECONDS
 
 PATIENCE_SECONDS = 30
 """For an answer that has to come; the machine may be busy."""

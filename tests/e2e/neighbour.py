@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from ipaddress import ip_network
 from typing import Any
 
-from sandbox.nodes.networks import PLANS
+from galera_swarm.sandbox.nodes.networks import PLANS
 from tests.e2e.cloud import alone, on_node
 from tests.namespaces import Namespaces
 

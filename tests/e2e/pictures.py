@@ -19,12 +19,12 @@ from urllib.parse import quote, urlencode
 
 import pymysql
 
-from settings.model.backup import Backup
-from settings.model.consul import Consul
-from settings.model.etcd import Etcd
-from settings.model.load_balancer import LoadBalancer
-from settings.model.monitoring import Monitoring
-from settings.model.service import Service
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.consul import Consul
+from galera_swarm.settings.model.etcd import Etcd
+from galera_swarm.settings.model.load_balancer import LoadBalancer
+from galera_swarm.settings.model.monitoring import Monitoring
+from galera_swarm.settings.model.service import Service
 from tests.e2e.browser import browser
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.ledger import PATIENCE_SECONDS, Endpoint, ask, connect

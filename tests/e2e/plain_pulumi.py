@@ -6,9 +6,9 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
+from galera_swarm.workstation.environment import for_the_engine, stack_environment
 from tests.e2e.ledger import ask, endpoints_of
 from tests.e2e.stack import ROOT, Stack, dev_config
-from tools.environment import for_the_engine, stack_environment
 
 NOW = ("--yes", "--skip-preview", "--suppress-outputs")
 

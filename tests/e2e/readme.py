@@ -3,7 +3,7 @@
 import re
 from contextlib import closing
 
-from sandbox.nodes.image_sources import Release
+from galera_swarm.sandbox.nodes.image_sources import Release
 from tests.e2e.cloud import ROOT
 from tests.e2e.fresh_machine import Terminal, fresh_machine
 

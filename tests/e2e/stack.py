@@ -15,8 +15,8 @@ from typing import Any
 
 import yaml  # type: ignore[import-untyped]
 
-from settings import stack_file
-from settings.model.servers import Servers
+from galera_swarm.settings import stack_file
+from galera_swarm.settings.model.servers import Servers
 from tests.e2e.cloud import guests, member_logs
 
 ROOT = Path(__file__).resolve().parents[2]

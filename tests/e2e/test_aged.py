@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from commands.main import PARTLY_DONE
+from galera_swarm.cli.commands.main import PARTLY_DONE
 from providers.pki.x509 import end_of
 from tests.e2e.ended_certificates import all_ended
 from tests.e2e.galera_service.authority import Authority

@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from operations.deploy.stack_config import DIRECTORY
-from settings import stack_file
+from galera_swarm.cli.operations.deploy.stack_config import DIRECTORY
+from galera_swarm.settings import stack_file
 from tests.e2e.stack import ROOT
 
 pytestmark = pytest.mark.e2e

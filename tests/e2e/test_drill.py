@@ -14,11 +14,11 @@ from typing import Any, cast
 
 import pytest
 
-from client.outputs import Outputs
-from operations.drill.access import Access
-from operations.drill.plan import Step
-from operations.drill.run import PREFIX, Result, drill
-from status.readiness import Watch
+from galera_swarm.cli.client.outputs import Outputs
+from galera_swarm.cli.operations.drill.access import Access
+from galera_swarm.cli.operations.drill.plan import Step
+from galera_swarm.cli.operations.drill.run import PREFIX, Result, drill
+from galera_swarm.cli.status.readiness import Watch
 from tests.e2e.address.site import Site, deployed
 from tests.e2e.balancer_clients import writers
 from tests.e2e.cloud import bring_images

@@ -6,10 +6,10 @@ from itertools import pairwise
 
 import pytest
 
-from operations.deploy.engine_run import EngineStack
-from operations.lifecycle.teardown import remove_services_at_once
-from settings.model.etcd import Etcd
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.cli.operations.deploy.engine_run import EngineStack
+from galera_swarm.cli.operations.lifecycle.teardown import remove_services_at_once
+from galera_swarm.settings.model.etcd import Etcd
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.broken_servers import FLUSH_FILTER
 from tests.e2e.cloud import bring_images
 from tests.e2e.stack import await_condition

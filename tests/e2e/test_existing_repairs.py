@@ -15,9 +15,9 @@ from typing import Any
 
 import pytest
 
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.plain import plain_servers
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.plain import plain_servers
 from tests.e2e.cloud import kill_servers, sandbox
 from tests.e2e.existing_site import NAME, Site
 from tests.e2e.ledger import Ledger, ask, synced, wsrep

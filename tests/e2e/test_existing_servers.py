@@ -21,12 +21,12 @@ from typing import Any
 import bcrypt
 import pytest
 
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.image_sources import REGISTRY
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.plain import plain_servers
-from settings.model.backup import Backup, BackupStore
-from settings.model.database import Database
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.image_sources import REGISTRY
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.plain import plain_servers
+from galera_swarm.settings.model.backup import Backup, BackupStore
+from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import bring_images, docker, sandbox
 from tests.e2e.ledger import endpoints_of, synced
 from tests.e2e.stack import ROOT, Stack, await_condition, dev_config

@@ -13,9 +13,9 @@ from components.host.firewall import firewall
 from components.host.plan import EnginePlan
 from components.host.priority import priority
 from components.host.script import render
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.plain import plain_servers
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.plain import plain_servers
 from tests.e2e.cloud import docker, sandbox
 from tests.e2e.stack import ROOT, await_condition
 

@@ -21,10 +21,10 @@ import pytest
 
 from components.host import DiskPlan
 from components.preflight.facts import Facts, facts_script
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.image_sources import FORKY
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.plain import plain_servers
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.image_sources import FORKY
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.plain import plain_servers
 from tests.e2e.cloud import bring_images, docker, sandbox
 from tests.e2e.ledger import Ledger, endpoints_of, synced
 from tests.e2e.stack import ROOT, Stack, await_condition, dev_config

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from galera_swarm.workstation.environment import stack_environment
 from tests.e2e.stack import ROOT
-from tools.environment import stack_environment
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -37,7 +37,7 @@ PROGRAM = """
 import pulumi
 from fakes import FakeNode, FakeReadiness, FakeServer
 from providers.forced_replacement import DEPLOYED_AS
-from settings.deployed import deployed_resources
+from galera_swarm.settings.deployed import deployed_resources
 
 class Thing(pulumi.dynamic.Resource):
     pass

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from galera_swarm import pin
-from galera_swarm.carried import own_files
+from galera_swarm.launcher import pin
+from galera_swarm.launcher.carried import own_files
 from tests.e2e.cloud import answers, docker
 from tests.e2e.stack import ROOT
-from tests.unit.galera_swarm.repository import tree
+from tests.unit.launcher.repository import tree
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -26,7 +26,7 @@ LOCAL = (
     ".sandbox/slcli.conf",
     "Pulumi.prod.yaml",
     "components/notes.txt",
-    "services/galera/id_rsa",
+    "galera_swarm/services/galera/id_rsa",
     "galera_swarm/token",
 )
 SECRET = "hush-hush"
@@ -83,7 +83,7 @@ def test_a_copy_has_the_programs_files_and_no_other(command: Path, tmp_path: Pat
     project = tmp_path / "my db"
     files = {str(file.relative_to(project)) for file in project.rglob("*") if file.is_file()}
     assert files - {*own_files(ROOT)} == {".galera-swarm/record.json"}
-    assert {"Pulumi.dev.yaml", "__main__.py", "services/galera/entrypoint", "tools/run"} < files
+    assert {"Pulumi.dev.yaml", "__main__.py", "galera_swarm/services/galera/entrypoint", "tools/run"} < files
     assert "1 replaced" not in run(command, "update", cwd=project)
     assert "usage: tools/run" in run(command, "run", "--", "tools/run", "--help", cwd=project / "docs")
 

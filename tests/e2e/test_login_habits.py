@@ -2,7 +2,7 @@
 
 The tests run in order. Their three existing servers have bash, zsh and fish at once, and exchange them from
 test to test, since the Docker provider and several commands use only the first server.
-tests/unit/commands/test_login_habits_coverage.py looks for each command in the calls of `site`'s methods.
+tests/unit/cli/commands/test_login_habits_coverage.py looks for each command in the calls of `site`'s methods.
 """
 
 import json
@@ -15,9 +15,9 @@ from pathlib import Path
 
 import pytest
 
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.layout import PRIVATE_GATEWAY, PUBLIC_NETWORK, checkout_layout
-from sandbox.nodes.plain import plain_servers
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.layout import PRIVATE_GATEWAY, PUBLIC_NETWORK, checkout_layout
+from galera_swarm.sandbox.nodes.plain import plain_servers
 from tests.e2e.cloud import bring_images, node_container, sandbox
 from tests.e2e.cluster import VOLUME
 from tests.e2e.fake_receivers import FakeReceivers, fake_receivers

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from galera_swarm.workstation.checkout import PROJECT, STATE
 from tests.e2e.cloud import answers, docker
 from tests.e2e.stack import ROOT
-from tools.checkout import PROJECT, STATE
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]
 

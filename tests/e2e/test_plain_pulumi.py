@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 from pulumi import automation
 
-from operations.state_copy.bundle import read_bundle
-from operations.state_copy.reach import enter_all
+from galera_swarm.cli.operations.state_copy.bundle import read_bundle
+from galera_swarm.cli.operations.state_copy.reach import enter_all
 from providers.lock.server_lock import ServerLock
 from providers.lock.servers import servers_of
 from tests.e2e.cloud import sandbox

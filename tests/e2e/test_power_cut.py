@@ -9,12 +9,12 @@ from collections.abc import Iterator
 import pytest
 
 from components.host.scripts import prefetch_script
+from galera_swarm.sandbox.cli.faults import NODE_ACTIONS
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.layout import REGISTRY_ADDRESS, REGISTRY_PORT, checkout_layout
+from galera_swarm.sandbox.nodes.plain import PlainServer, plain_servers
+from galera_swarm.settings.model.backup import Backup
 from providers.backup.tools import copy_commands
-from sandbox.cli.faults import NODE_ACTIONS
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.layout import REGISTRY_ADDRESS, REGISTRY_PORT, checkout_layout
-from sandbox.nodes.plain import PlainServer, plain_servers
-from settings.model.backup import Backup
 from tests.e2e.cloud import bring_images, docker, sandbox
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]

@@ -19,7 +19,7 @@ from typing import Any
 import pymysql
 import pytest
 
-from settings import stack_file
+from galera_swarm.settings import stack_file
 from tests.e2e.cloud import bring_images, sandbox
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import images_of

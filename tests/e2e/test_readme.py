@@ -2,7 +2,7 @@
 
 import pytest
 
-from sandbox.nodes.image_sources import TRIXIE
+from galera_swarm.sandbox.nodes.image_sources import TRIXIE
 from tests.e2e.readme import follow_as_root
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(5400)]

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from sandbox.nodes.image_sources import RELEASES, TRIXIE, Release
-from settings.model.database import Database
+from galera_swarm.sandbox.nodes.image_sources import RELEASES, TRIXIE, Release
+from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import bring_images, sandbox
 from tests.e2e.fresh_machine import FreshMachine, Terminal, fresh_machine
 from tests.e2e.readme import ANSWERS, blocks, follow_as_root

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 import pytest
 
 from components.host.engine import reset_script
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.plain import plain_servers
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.plain import plain_servers
 from tests.e2e.cloud import docker, sandbox
 from tests.e2e.stack import ROOT
 

@@ -8,11 +8,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.plain import plain_servers
-from settings.model.backup import Backup
-from settings.model.database import Database
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.plain import plain_servers
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.database import Database
 from tests.e2e.broken_servers import FLUSH_FILTER, HUNG, LOCKED
 from tests.e2e.cloud import bring_images, sandbox
 from tests.e2e.rejoin_steps import TABLE_FILE, assert_three_managers, await_rows, cause, run, write

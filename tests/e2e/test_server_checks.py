@@ -13,20 +13,20 @@ from typing import Any
 
 import pytest
 
-from client.hosts import hosts
 from components.host import DiskPlan, ExistingPlan, HostFacts, HostPlan
 from components.host.priority import METRICS_VOLUME, SERVICE
 from components.host.scripts import preparation_script, settings_for
 from components.monitoring import config
-from operations.doctor.servers import diagnose
+from galera_swarm.cli.client.hosts import hosts
+from galera_swarm.cli.operations.doctor.servers import diagnose
+from galera_swarm.cli.status.live import ask_stack
+from galera_swarm.cli.status.servers import diagnosed
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.plain import plain_servers
+from galera_swarm.settings.model.monitoring import Monitoring
 from providers.ssh import connect
 from providers.swarm.docker_view import SERVER_LABEL
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.plain import plain_servers
-from settings.model.monitoring import Monitoring
-from status.live import ask_stack
-from status.servers import diagnosed
 from tests.e2e.alarms import hasty_rules
 from tests.e2e.broken_servers import while_stopped
 from tests.e2e.cloud import bring_images, sandbox

@@ -16,11 +16,11 @@ from typing import Any
 import pytest
 import yaml
 
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.plain import plain_servers
+from galera_swarm.settings.model.database import Database
 from providers.lock.server_lock import COPY_DIRECTORY
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.plain import plain_servers
-from settings.model.database import Database
 from tests.e2e.cloud import bring_images, docker, sandbox
 from tests.e2e.full_stack import images_of
 from tests.e2e.galera_service.bucket import KEYS, s3_storage

@@ -17,13 +17,13 @@ import pymysql
 import pytest
 from selenium.common.exceptions import WebDriverException
 
+from galera_swarm.workstation.environment import go_caches
 from tests.e2e.browser import browser
 from tests.e2e.cloud import bring_images, guests, on_node, sandbox, seen_on
 from tests.e2e.ledger import ask, endpoints_of
 from tests.e2e.stack import ROOT, await_condition
 from tests.e2e.wiki import HOST, Editor, Wiki
 from tests.e2e.workstation import Workstation
-from tools.environment import go_caches
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(2400)]
 
@@ -135,7 +135,7 @@ def reader(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> I
     command = home / "galera-swarm"
     command.write_text(
         f"#!{sys.executable}\nimport sys\nsys.path.insert(0, {str(ROOT)!r})\n"
-        "from galera_swarm.command_line import main\nsys.exit(main())\n"
+        "from galera_swarm.launcher.command_line import main\nsys.exit(main())\n"
     )
     command.chmod(0o755)
     direct = f"{HOST},{os.environ.get('no_proxy') or os.environ.get('NO_PROXY', '')}"

@@ -7,8 +7,8 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from galera_swarm.workstation.environment import go_caches
 from tests.e2e.stack import ROOT, EngineRun
-from tools.environment import go_caches
 
 _OF_THE_CHECKOUT = ("PULUMI_", "GALERA_SWARM_BACKEND", "VIRTUAL_ENV", "PYTHONPATH", "SSH_AUTH_SOCK")
 

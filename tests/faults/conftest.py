@@ -9,15 +9,15 @@ import pytest
 from bench import results
 from bench.machine import describe_machine, machine
 from bench.results import Figure
-from settings.model.etcd import Etcd
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.settings.model.etcd import Etcd
+from galera_swarm.settings.model.load_balancer import LoadBalancer
+from galera_swarm.workstation.terminal.device import PIPE
+from galera_swarm.workstation.terminal.layout import lay_out
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.cluster import Cluster
 from tests.e2e.conftest import pytest_runtest_makereport  # noqa: F401 - a hook
 from tests.e2e.stack import temporary_stack
 from tests.faults.overlay import await_direct_links
-from tools.terminal.device import PIPE
-from tools.terminal.layout import lay_out
 
 #: Images beside the database's, and what the stack's config says, for each of the database's modes.
 #: A test gets `balanced` only if it asks for it.

@@ -199,4 +199,4 @@ def _watchers(
 
 
 def _sandbox(*words: str) -> None:
-    subprocess.run([sys.executable, "-m", "sandbox", *words], cwd=ROOT, check=True, timeout=120)
+    subprocess.run([sys.executable, "-m", "galera_swarm.sandbox", *words], cwd=ROOT, check=True, timeout=120)

@@ -17,10 +17,10 @@ from typing import Any
 import pymysql
 import pytest
 
-from sandbox.nodes.power_cut import await_unmounted
+from galera_swarm.sandbox.nodes.power_cut import await_unmounted
+from galera_swarm.workstation.install import packages
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import docker, eventually
-from tools.install import packages
 
 pytestmark = [pytest.mark.faults, pytest.mark.timeout(600)]
 

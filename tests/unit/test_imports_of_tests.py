@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from galera_swarm.carried import own_files
+from galera_swarm.launcher.carried import own_files
 from tests.unit.docs.pages import ROOT
 
 #: This module imports tests rather than helpers, to run them again on another database image.

@@ -5,12 +5,12 @@ import socket
 
 import pytest
 
+from galera_swarm.workstation.errors import ToolError
+from galera_swarm.workstation.install import docker_engine, packages
+from galera_swarm.workstation.plugins.command import connection
+from galera_swarm.workstation.plugins.command.cancellation import Cancellation
 from providers.ssh import Target, connect
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, running
-from tools.errors import ToolError
-from tools.install import docker_engine, packages
-from tools.plugins.command import connection
-from tools.plugins.command.cancellation import Cancellation
 
 
 @pytest.fixture(autouse=True)

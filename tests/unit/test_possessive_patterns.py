@@ -8,8 +8,8 @@ from re import _parser
 
 import pytest
 
-from operations.shell import script
-from services.agent_common import exact, masking, tokens
+from galera_swarm.cli.operations.shell import script
+from galera_swarm.services.agent_common import exact, masking, tokens
 
 _VALUES = (
     *(value for owner in (script, script.Script(), exact, masking) for value in vars(owner).values()),

@@ -8,9 +8,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from sandbox.api.driver import NodeSpec
-from sandbox.api.memory import MemoryDriver
-from sandbox.nodes.networks import PLANS
+from galera_swarm.sandbox.api.driver import NodeSpec
+from galera_swarm.sandbox.api.memory import MemoryDriver
+from galera_swarm.sandbox.nodes.networks import PLANS
 from tests.e2e.cloud import docker
 from tests.e2e.stack import await_condition
 

@@ -12,14 +12,15 @@ from pathlib import Path
 
 import pytest
 
-from sandbox.api.driver import NodeSpec
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.image_sources import TRIXIE, VIRTUAL_MACHINE
-from sandbox.nodes.images import Images
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.plain import PlainServer, Shape
-from sandbox.nodes.progress import Progress
-from settings.model.database import Database
+from galera_swarm.sandbox.api.driver import NodeSpec
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.image_sources import TRIXIE, VIRTUAL_MACHINE
+from galera_swarm.sandbox.nodes.images import Images
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.plain import PlainServer, Shape
+from galera_swarm.sandbox.nodes.progress import Progress
+from galera_swarm.settings.model.database import Database
+from galera_swarm.workstation.install import packages
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.existing_site import Site
 from tests.e2e.ledger import ask, synced
@@ -33,7 +34,6 @@ from tests.vm.machine import (
     is_open,
     timed,
 )
-from tools.install import packages
 
 pytestmark = [pytest.mark.vm, pytest.mark.timeout(5400)]
 

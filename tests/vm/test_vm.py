@@ -13,14 +13,15 @@ from threading import Event
 import pymysql
 import pytest
 
-from sandbox.api import ordering, serve
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.image_sources import TRIXIE, VIRTUAL_MACHINE
-from sandbox.nodes.images import Images
-from sandbox.nodes.layout import API_KEY, API_USERNAME, PUBLIC_GATEWAY, checkout_layout
-from sandbox.nodes.progress import Progress
-from settings.model.database import Database
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.sandbox.api import ordering, serve
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.image_sources import TRIXIE, VIRTUAL_MACHINE
+from galera_swarm.sandbox.nodes.images import Images
+from galera_swarm.sandbox.nodes.layout import API_KEY, API_USERNAME, PUBLIC_GATEWAY, checkout_layout
+from galera_swarm.sandbox.nodes.progress import Progress
+from galera_swarm.settings.model.database import Database
+from galera_swarm.settings.model.load_balancer import LoadBalancer
+from galera_swarm.workstation.install import packages
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.ledger import Ledger, connect
 from tests.e2e.stack import ROOT, Stack, await_condition, dev_config
@@ -34,7 +35,6 @@ from tests.vm.machine import (
     timed,
 )
 from tests.vm.site import LLMNR, Site
-from tools.install import packages
 
 pytestmark = [pytest.mark.vm, pytest.mark.timeout(5400)]
 

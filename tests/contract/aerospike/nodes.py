@@ -13,7 +13,7 @@ from pathlib import Path
 
 from providers.aerospike.info_protocol import InfoError, ask, checked, number, pairs
 
-HOME = Path(__file__).resolve().parents[3] / "sandbox" / "images" / "aerospike"
+HOME = Path(__file__).resolve().parents[3] / "galera_swarm" / "sandbox" / "images" / "aerospike"
 COMMUNITY, ENTERPRISE = "aerospike/aerospike-server", "aerospike/aerospike-server-enterprise"
 #: Fast enough for a test, but slow enough to observe: 4096 partitions migrate in half a second.
 RATE = "8000"

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
+from galera_swarm.cli.status.costs import ask_costs
 from providers.softlayer.client import Api, connect
 from providers.softlayer.costs import Cost, Moves, costs, total
 from providers.softlayer.credentials import Credentials
 from providers.softlayer.guest_inputs import GuestInputs
 from providers.topology import TopologyGuardProvider
-from status.costs import ask_costs
 from tests.contract.conftest import API_KEY, USERNAME, RunningCloud
 from tests.contract.softlayer.harness import configured, guest_props, guests
 

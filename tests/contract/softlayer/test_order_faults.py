@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 
+from galera_swarm.sandbox.api.records import now
 from providers.softlayer.errors import (
     AbandonedError,
     CapacityError,
@@ -23,7 +24,6 @@ from providers.softlayer.errors import (
     OrderDoubtError,
     RefusedError,
 )
-from sandbox.api.records import now
 from tests.contract.conftest import RunningCloud
 from tests.contract.softlayer.harness import (
     FQDN,
@@ -102,7 +102,8 @@ def test_a_guest_that_stays_hidden_stops_this_run_and_is_adopted_by_a_later_one(
     with pytest.raises(OrderDoubtError):
         guests(orderDoubtSeconds=0.5).create(guest_props(cloud))
     while_waiting(
-        monkeypatch, lambda: monkeypatch.setattr("sandbox.api.cloud.now", lambda: now() + timedelta(hours=1))
+        monkeypatch,
+        lambda: monkeypatch.setattr("galera_swarm.sandbox.api.cloud.now", lambda: now() + timedelta(hours=1)),
     )
     guests(orderDoubtSeconds=200).create(guest_props(cloud))
     assert_one_order_one_guest(cloud)

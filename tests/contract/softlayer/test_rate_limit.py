@@ -39,7 +39,8 @@ def test_a_lower_limit_is_reported_once_and_obeyed(
     # The cloud counts the first nine calls as simultaneous, so that a slow machine also reaches the limit.
     frozen = iter([time.monotonic()] * 9)
     monkeypatch.setattr(
-        "sandbox.api.faults.time", SimpleNamespace(monotonic=lambda: next(frozen, time.monotonic()))
+        "galera_swarm.sandbox.api.faults.time",
+        SimpleNamespace(monotonic=lambda: next(frozen, time.monotonic())),
     )
     cloud.fault(kind="rate-limit", per_second=8, times=0)
     created = guests().create(guest_props(cloud))

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.balancer_clients import behind
 from tests.e2e.cloud import bring_images, sandbox
 from tests.e2e.cluster import Cluster, Member

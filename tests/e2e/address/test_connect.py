@@ -11,8 +11,8 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from settings.model.database import Database
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.settings.model.database import Database
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.address.driver_programs import DRIVERS, connector_j, needs
 from tests.e2e.address.site import ADDRESS, Site
 from tests.e2e.cloud import docker

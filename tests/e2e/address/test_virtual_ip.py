@@ -8,8 +8,8 @@ from contextlib import contextmanager
 import pymysql
 import pytest
 
-from sandbox.nodes.layout import PRIVATE_NETWORK
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.sandbox.nodes.layout import PRIVATE_NETWORK
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.address.site import ADDRESS, READER, Site
 from tests.e2e.cloud import docker
 from tests.e2e.ledger import connect

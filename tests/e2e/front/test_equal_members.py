@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.balancer_clients import balancer_ports, lose_the_writer, print_result, writers
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster

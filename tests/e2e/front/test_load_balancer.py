@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.balancer_clients import (
     REFUSED_LIMIT_SECONDS,
     balancer_ports,

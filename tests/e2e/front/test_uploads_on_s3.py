@@ -10,14 +10,14 @@ from typing import Any
 
 import pytest
 
-from settings.model.wordpress import WordPress
+from galera_swarm.settings.model.wordpress import WordPress
 from tests.e2e.cloud import build_image
 from tests.e2e.stack import ROOT
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 IMAGE = WordPress().image
-SCRIPTS = ROOT / "services" / "wordpress"
+SCRIPTS = ROOT / "galera_swarm" / "services" / "wordpress"
 SITE: dict[str, Any] = {
     "addresses": ["10.0.0.1:8080"],
     "database": "wordpress",

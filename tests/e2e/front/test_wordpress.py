@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 from selenium.common.exceptions import WebDriverException
 
-from settings.model.backup import Backup
-from settings.model.load_balancer import LoadBalancer
-from settings.model.wordpress import WordPress
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.load_balancer import LoadBalancer
+from galera_swarm.settings.model.wordpress import WordPress
 from tests.e2e.balancer_clients import balancer_ports, writers
 from tests.e2e.browser import Browser, browser
 from tests.e2e.cloud import bring_images, cancel_by_hand, docker, guests, node_container, on_node, seen_on

@@ -3,7 +3,7 @@
 import json
 from pathlib import Path
 
-from settings.model.monitoring import Monitoring
+from galera_swarm.settings.model.monitoring import Monitoring
 from tests.e2e.alarms import RULES
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import docker

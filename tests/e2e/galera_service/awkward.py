@@ -3,8 +3,8 @@
 import random
 import struct
 
-from services.agent_common.quoting import identifier
-from services.replication.replication_agent.server import Server
+from galera_swarm.services.agent_common.quoting import identifier
+from galera_swarm.services.replication.replication_agent.server import Server
 
 ODD = "ödd `d%b"
 DATABASES = ("shop", ODD)

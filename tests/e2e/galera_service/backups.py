@@ -13,15 +13,15 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from client.outputs import Outputs
-from operations.backup import archiving
-from operations.backup import restore as restore_module
-from operations.backup.agents import Agent, active_agent
-from operations.backup.listing import Stored, stored
+from galera_swarm.cli.client.outputs import Outputs
+from galera_swarm.cli.operations.backup import archiving
+from galera_swarm.cli.operations.backup import restore as restore_module
+from galera_swarm.cli.operations.backup.agents import Agent, active_agent
+from galera_swarm.cli.operations.backup.listing import Stored, stored
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.database import Database
 from providers.backup.tools import copy_commands
 from providers.ssh import Completed, Session, Target
-from settings.model.backup import Backup
-from settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import NOTES, SERVICE, Ledger, Members, docker, eventually
 from tests.e2e.galera_service.random_sql import rows

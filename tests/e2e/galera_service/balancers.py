@@ -19,7 +19,7 @@ from components.load_balancer.config import (
     configuration,
     statistics_page,
 )
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, address_of, docker, eventually
 from tests.e2e.ledger import Endpoint, ask

@@ -5,9 +5,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 from components.cluster_checks import CONFIG, PROGRAM, agent_bundle, agent_config
-from services.checks.checks_agent.report import Report
-from settings.model.backup import Backup
-from status.checks import ask_checks, newest
+from galera_swarm.cli.status.checks import ask_checks, newest
+from galera_swarm.services.checks.checks_agent.report import Report
+from galera_swarm.settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.fake_ssh import FakeServer
 from tests.e2e.galera_service.members import Members, docker, eventually

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from settings.model.backup import Backup
+from galera_swarm.settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.backups import BESIDE, Agents

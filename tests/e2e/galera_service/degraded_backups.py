@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from bench.database import sysbench
-from settings.model.backup import Backup
-from settings.model.database import Database
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.backups import BESIDE, Agents

@@ -6,7 +6,7 @@ import threading
 import pymysql
 import pytest
 
-from operations.galera import overrides
+from galera_swarm.cli.operations.galera import overrides
 from tests.e2e.galera_service.fake_ssh import fake_stack
 from tests.e2e.galera_service.members import Members, eventually
 

@@ -11,10 +11,10 @@ from typing import Any, cast
 
 import pytest
 
-from client import members as client_members
-from client.hosts import Host
-from client.members import Member
-from client.outputs import Outputs
+from galera_swarm.cli.client import members as client_members
+from galera_swarm.cli.client.hosts import Host
+from galera_swarm.cli.client.members import Member
+from galera_swarm.cli.client.outputs import Outputs
 from providers.ssh import Completed, Login, Session, Target
 from tests.e2e.galera_service.members import Members
 

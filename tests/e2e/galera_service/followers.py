@@ -15,13 +15,13 @@ from pathlib import Path
 from pydantic import SecretStr
 
 from components.replication import agent_bundle, agent_config
+from galera_swarm.services.replication.replication_agent.commands import NOT_THE_HOLDER
+from galera_swarm.services.replication.replication_agent.errors import SqlError
+from galera_swarm.services.replication.replication_agent.server import Login, Server
+from galera_swarm.settings import binary_log
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.replication import ReplicationSource
 from providers.replication import PROGRAM, AgentReport, holders_report
-from services.replication.replication_agent.commands import NOT_THE_HOLDER
-from services.replication.replication_agent.errors import SqlError
-from services.replication.replication_agent.server import Login, Server
-from settings import binary_log
-from settings.model.backup import Backup
-from settings.model.replication import ReplicationSource
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import Members, docker, eventually
 

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from settings.model.wordpress import WordPress
+from galera_swarm.settings.model.wordpress import WordPress
 from tests.e2e.address.driver_programs import DRIVERS, connector_j, needs
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import Members

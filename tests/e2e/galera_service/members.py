@@ -16,11 +16,11 @@ import pymysql
 from components.dead_peers import MEMBER_SYSCTLS
 from components.galera.member_files import CAPABILITIES
 from components.galera.timeouts import galera_environment
-from settings.model.database import Database
+from galera_swarm.settings.model.database import Database
 from tests.e2e.ledger import Connection
 from tests.member_scripts import program_dir
 
-SERVICE = Path(__file__).parents[3] / "services" / "galera"
+SERVICE = Path(__file__).parents[3] / "galera_swarm" / "services" / "galera"
 IMAGE = "mariadb:10.11"
 NOTES = "/var/lib/mysql/.galera-swarm"
 RUN_DIR = "/dev/shm/galera-swarm"

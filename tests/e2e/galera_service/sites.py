@@ -15,15 +15,15 @@ from components.load_balancer.component import programs
 from components.load_balancer.config import SITE_PORT, BalancerPlan, SitePlan, configuration
 from components.wordpress.component import ALIAS, FILES_SERVICE, SERVICE
 from components.wordpress.files import ENVIRONMENT, INSIDE, REPLICA_FILES, WEB_ROOT
+from galera_swarm.settings.model.wordpress import WordPress
 from providers.wordpress.replicas import page_fault
-from settings.model.wordpress import WordPress
 from tests.e2e.cloud import ROOT
 from tests.e2e.galera_service.balancers import IMAGE as HAPROXY
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import Members, address_of, docker, eventually
 
 IMAGE = WordPress().image
-SCRIPTS = ROOT / "services" / "wordpress"
+SCRIPTS = ROOT / "galera_swarm" / "services" / "wordpress"
 ORDER = {"title": "Made by a test", "user": "admin", "email": "admin@sandbox.test", "password": "geheim"}
 
 

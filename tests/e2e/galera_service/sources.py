@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from services.replication.replication_agent.errors import SqlError
-from services.replication.replication_agent.server import Login
+from galera_swarm.services.replication.replication_agent.errors import SqlError
+from galera_swarm.services.replication.replication_agent.server import Login
 from tests.e2e.cloud import alone, build_image, sandbox
 from tests.e2e.galera_service.members import IMAGE, address_of, docker, eventually
 from tests.source_grants import grant_statements

@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import pytest
 
-from services.replication.replication_agent.checks_catalog import read_schema
-from services.replication.replication_agent.checks_facts import read_cluster
-from services.replication.replication_agent.checks_schema import schema_findings
-from status.tables import table_warnings, tables_now
+from galera_swarm.cli.status.tables import table_warnings, tables_now
+from galera_swarm.services.replication.replication_agent.checks_catalog import read_schema
+from galera_swarm.services.replication.replication_agent.checks_facts import read_cluster
+from galera_swarm.services.replication.replication_agent.checks_schema import schema_findings
 from tests.e2e.galera_service.members import docker
 from tests.e2e.galera_service.sources import KINDS, Source, source_server
 

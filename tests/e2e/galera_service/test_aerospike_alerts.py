@@ -15,8 +15,8 @@ from components.aerospike.component import NODE_COMMAND
 from components.aerospike.conf import NamespaceConf, NodeConf, aerospike_conf
 from components.aerospike.discovery import METRICS_PORT
 from components.monitoring import config
-from settings.model.aerospike import Aerospike
-from settings.model.monitoring import Monitoring
+from galera_swarm.settings.model.aerospike import Aerospike
+from galera_swarm.settings.model.monitoring import Monitoring
 from tests.e2e.alarms import hasty_rules
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import address_of, docker

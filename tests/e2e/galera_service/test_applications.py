@@ -14,7 +14,7 @@ import pymysql
 import pytest
 
 from bench.database import sysbench
-from operations.drill.ledger import is_alive
+from galera_swarm.cli.operations.drill.ledger import is_alive
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, docker, eventually
 from tests.e2e.galera_service.stalls import health

@@ -13,16 +13,16 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from client.accounts import take_inventory
-from operations.backup import restore as restore_module
-from operations.repair.accounts import repair_accounts
+from galera_swarm.cli.client.accounts import take_inventory
+from galera_swarm.cli.operations.backup import restore as restore_module
+from galera_swarm.cli.operations.repair.accounts import repair_accounts
+from galera_swarm.settings.cron import expanded
+from galera_swarm.workstation.errors import PartlyDoneError
 from providers.ssh import Session, UnreachableError
-from settings.cron import expanded
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.backups import Agents, restored, writing
 from tests.e2e.galera_service.fake_ssh import FakeServer
 from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually
-from tools.errors import PartlyDoneError
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from operations.backup.extract import extract, read_request
+from galera_swarm.cli.operations.backup.extract import extract, read_request
 from tests.e2e.galera_service.backups import PASSWORD, Agents, restored
 from tests.e2e.galera_service.bucket import CREDENTIALS, READ_ONLY_CREDENTIALS, s3_storage
 from tests.e2e.galera_service.members import Ledger, Members, docker, eventually

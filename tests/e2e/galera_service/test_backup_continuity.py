@@ -13,10 +13,10 @@ import pymysql
 import pytest
 
 from bench.database import sysbench
-from operations.backup.target import planned
-from operations.errors import OperationError
-from settings.model.backup import Backup
-from settings.model.database import Database
+from galera_swarm.cli.operations.backup.target import planned
+from galera_swarm.cli.operations.errors import OperationError
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.database import Database
 from tests.e2e.alarms import Diary
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import BESIDE, PASSWORD, Agents, run, writing

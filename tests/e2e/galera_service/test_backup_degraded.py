@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from operations.backup.target import planned
+from galera_swarm.cli.operations.backup.target import planned
 from tests.e2e.galera_service.backups import Agents, run
 from tests.e2e.galera_service.degraded_backups import (
     ALL,

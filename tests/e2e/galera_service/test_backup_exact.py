@@ -13,14 +13,14 @@ from pathlib import Path
 import pytest
 
 from bench.backups import watched
-from settings.model.backup import Backup
-from settings.model.database import Database
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import BESIDE, Agents, last_gtid, run
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.galera_service.random_sql import NAMES, Dice, everything, quoted, rows
-from tests.unit.galera_swarm.repository import released
+from tests.unit.launcher.repository import released
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1500)]
 

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from operations.backup.restore import restore
-from operations.errors import OperationError
+from galera_swarm.cli.operations.backup.restore import restore
+from galera_swarm.cli.operations.errors import OperationError
+from galera_swarm.settings.model.backup import Backup
 from providers.galera import backup_first
 from providers.galera.upgrade_path import MemberRun, Release
 from providers.ssh import Completed
-from settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import PASSWORD, Agents, Here, rest_server, restored, writing
 from tests.e2e.galera_service.members import Members, eventually

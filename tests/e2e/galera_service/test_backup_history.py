@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from settings.model.backup import Backup
-from settings.model.database import Database
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import BESIDE, Agents, restored, survives_a_crash
 from tests.e2e.galera_service.members import Members, docker, eventually
-from tests.unit.galera_swarm.repository import released
+from tests.unit.launcher.repository import released
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 

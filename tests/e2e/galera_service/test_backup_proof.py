@@ -14,14 +14,14 @@ from datetime import UTC, datetime
 import pymysql
 import pytest
 
-from operations.backup import restore as restore_module
-from operations.backup.target import planned
-from operations.errors import OperationError
+from galera_swarm.cli.operations.backup import restore as restore_module
+from galera_swarm.cli.operations.backup.target import planned
+from galera_swarm.cli.operations.errors import OperationError
+from galera_swarm.workstation.errors import PartlyDoneError
 from tests.e2e.galera_service.backups import Agents, backed_up_pair, last_gtid, restored, run
 from tests.e2e.galera_service.members import docker
 from tests.e2e.galera_service.random_sql import rows
 from tests.e2e.restore_points import restore_point
-from tools.errors import PartlyDoneError
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 

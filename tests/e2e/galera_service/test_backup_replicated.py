@@ -11,10 +11,10 @@ from dataclasses import dataclass, field
 import pymysql
 import pytest
 
-from operations.backup.extract import extract, read_request
-from operations.backup.search import search
-from services.agent_common.gtid import Gtid, parse_position
-from settings.model.database import Database
+from galera_swarm.cli.operations.backup.extract import extract, read_request
+from galera_swarm.cli.operations.backup.search import search
+from galera_swarm.services.agent_common.gtid import Gtid, parse_position
+from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import Agents, restored, survives_a_crash
 from tests.e2e.galera_service.members import Members, docker, eventually

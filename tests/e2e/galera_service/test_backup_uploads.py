@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from operations.backup.copy import Copier, find_restic
-from operations.backup.copy_source import Source
-from services.backup.backup_agent.catalogue import Keep
-from settings.model.backup import Backup
-from settings.model.database import Database
-from status.backup import Health, read_health
+from galera_swarm.cli.operations.backup.copy import Copier, find_restic
+from galera_swarm.cli.operations.backup.copy_source import Source
+from galera_swarm.cli.status.backup import Health, read_health
+from galera_swarm.services.backup.backup_agent.catalogue import Keep
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import BESIDE, PASSWORD, TOOL_IMAGE, Agents
 from tests.e2e.galera_service.members import Members, docker

@@ -9,12 +9,12 @@ from itertools import product
 import pymysql
 import pytest
 
-from services.checks.checks_agent.report import Blockage, UsedUp
-from services.checks.checks_agent.rows import Job, _next_range
-from services.checks.checks_agent.sql import TABLE, rows
-from services.checks.checks_agent.writes import BLOCKED_SECONDS
-from settings.model.backup import Backup
-from settings.model.database import Database
+from galera_swarm.services.checks.checks_agent.report import Blockage, UsedUp
+from galera_swarm.services.checks.checks_agent.rows import Job, _next_range
+from galera_swarm.services.checks.checks_agent.sql import TABLE, rows
+from galera_swarm.services.checks.checks_agent.writes import BLOCKED_SECONDS
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.database import Database
 from tests.e2e.alarms import Diary
 from tests.e2e.cloud import ROOT, build_image
 from tests.e2e.galera_service.checks import Checks, checked

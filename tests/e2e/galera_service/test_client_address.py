@@ -9,7 +9,7 @@ from dataclasses import replace
 import pymysql
 import pytest
 
-from operations.drill.ledger import is_alive
+from galera_swarm.cli.operations.drill.ledger import is_alive
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end

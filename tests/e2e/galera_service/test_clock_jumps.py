@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from operations.backup import archiving
-from operations.backup.target import planned
+from galera_swarm.cli.operations.backup import archiving
+from galera_swarm.cli.operations.backup.target import planned
 from tests.e2e.alarms import Diary
 from tests.e2e.galera_service.backups import Agents, last_gtid, run
 from tests.e2e.galera_service.degraded_backups import (

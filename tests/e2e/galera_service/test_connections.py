@@ -11,9 +11,9 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from client.members import query
-from operations.shell import local_client, sql
-from settings.model.backup import Backup
+from galera_swarm.cli.client.members import query
+from galera_swarm.cli.operations.shell import local_client, sql
+from galera_swarm.settings.model.backup import Backup
 from tests.e2e.alarms import Diary
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority

@@ -10,16 +10,16 @@ import pymysql
 import pytest
 from pymysql.constants import CLIENT
 
-from client.consistency import Findings, parse_findings
-from client.outputs import Outputs
-from operations.consistency import check, repair
-from operations.consistency.comparison import Comparison
-from services.checks.checks_agent import checksums
-from services.checks.checks_agent.barrier import Sessions, open_snapshots
-from services.checks.checks_agent.checksums import Item
-from services.checks.checks_agent.verdict import Verdict
-from settings.model.backup import Backup
-from settings.time_zone import system_zone
+from galera_swarm.cli.client.consistency import Findings, parse_findings
+from galera_swarm.cli.client.outputs import Outputs
+from galera_swarm.cli.operations.consistency import check, repair
+from galera_swarm.cli.operations.consistency.comparison import Comparison
+from galera_swarm.services.checks.checks_agent import checksums
+from galera_swarm.services.checks.checks_agent.barrier import Sessions, open_snapshots
+from galera_swarm.services.checks.checks_agent.checksums import Item
+from galera_swarm.services.checks.checks_agent.verdict import Verdict
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.time_zone import system_zone
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.checks import Checks, checked
 from tests.e2e.galera_service.conftest import closed_at_the_end

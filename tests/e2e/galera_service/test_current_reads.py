@@ -8,7 +8,7 @@ from typing import Any
 import pymysql
 import pytest
 
-from operations.drill.ledger import is_alive
+from galera_swarm.cli.operations.drill.ledger import is_alive
 from providers.galera.sql import rows
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, docker, eventually

@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from settings.model.monitoring import Monitoring
+from galera_swarm.settings.model.monitoring import Monitoring
 from tests.e2e.figures import DASHBOARDS
 from tests.e2e.galera_service.members import eventually
 from tests.e2e.galera_service.watching import PASSWORD, Watching

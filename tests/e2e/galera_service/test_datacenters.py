@@ -8,8 +8,8 @@ from dataclasses import dataclass, field, replace
 import pymysql
 import pytest
 
-from operations.drill.ledger import is_alive
-from status.balancers import read_statistics
+from galera_swarm.cli.operations.drill.ledger import is_alive
+from galera_swarm.cli.status.balancers import read_statistics
 from tests.e2e.balancer_clients import behind
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 import pymysql
 import pytest
 
-from client.consistency import PROGRAM, Incident, parse_findings
-from operations.errors import OperationError
-from operations.galera import overrides
+from galera_swarm.cli.client.consistency import PROGRAM, Incident, parse_findings
+from galera_swarm.cli.operations.errors import OperationError
+from galera_swarm.cli.operations.galera import overrides
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.disk_states import (

@@ -8,8 +8,8 @@ from dataclasses import replace
 import pymysql
 import pytest
 
-from client.members import query
-from operations.drill.ledger import is_alive
+from galera_swarm.cli.client.members import query
+from galera_swarm.cli.operations.drill.ledger import is_alive
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.fake_ssh import FakeServer
 from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, RUN_DIR, Members, docker, eventually

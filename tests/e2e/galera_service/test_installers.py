@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from bench.database import sysbench
-from operations.shell.script import Script
+from galera_swarm.cli.operations.shell.script import Script
 from tests.e2e.cloud import ROOT
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, docker, eventually

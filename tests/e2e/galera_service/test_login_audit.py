@@ -7,8 +7,8 @@ from contextlib import closing, suppress
 import pytest
 
 from components.monitoring import config
-from services.agent_common.login import AGENT_USER, EXTRA_PORT
-from services.replication.replication_agent.server import Login
+from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT
+from galera_swarm.services.replication.replication_agent.server import Login
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import Members, address_of, eventually
 from tests.e2e.galera_service.watching import PASSWORD, SECTION, Watching

@@ -8,11 +8,11 @@ from typing import Any, cast
 
 import pytest
 
-from operations.shell import logs
+from galera_swarm.cli.operations.shell import logs
+from galera_swarm.settings.logs import server_options
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.database import Database
 from providers.galera.accounts import password_hash
-from settings.logs import server_options
-from settings.model.backup import Backup
-from settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import BESIDE, Agents
 from tests.e2e.galera_service.conftest import closed_at_the_end

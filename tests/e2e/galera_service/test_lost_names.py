@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 
-from operations.drill.ledger import is_alive
+from galera_swarm.cli.operations.drill.ledger import is_alive
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Ledger, Members, docker, eventually

@@ -7,8 +7,8 @@ import urllib.request
 
 import pytest
 
-from operations.galera.evidence import SCRIPTS
-from settings.model.database import Database
+from galera_swarm.cli.operations.galera.evidence import SCRIPTS
+from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import (
     NOTES,

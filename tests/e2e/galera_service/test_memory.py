@@ -9,8 +9,8 @@ import pymysql
 import pytest
 
 from components.host.script import shell
+from galera_swarm.settings.model.backup import Backup
 from providers.galera.reports import Report, parse_report
-from settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service import hungry_jobs
 from tests.e2e.galera_service.conftest import closed_at_the_end

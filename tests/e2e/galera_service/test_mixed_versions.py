@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from client.members import QUERY, Answer, parse_answer
+from galera_swarm.cli.client.members import QUERY, Answer, parse_answer
 from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
 from tests.e2e.galera_service.script_versions import released, shipped
 

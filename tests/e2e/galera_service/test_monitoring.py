@@ -12,7 +12,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from status import alerts
+from galera_swarm.cli.status import alerts
 from tests.e2e.alarms import Diary
 from tests.e2e.galera_service import hungry_jobs
 from tests.e2e.galera_service.members import NOTES, Members, docker, eventually

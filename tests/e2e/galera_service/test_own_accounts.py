@@ -2,9 +2,9 @@
 
 import pytest
 
-from client.accounts import Inventory, take_inventory
-from operations.consistency import check
-from operations.repair.accounts import repair_accounts
+from galera_swarm.cli.client.accounts import Inventory, take_inventory
+from galera_swarm.cli.operations.consistency import check
+from galera_swarm.cli.operations.repair.accounts import repair_accounts
 from providers.galera import GaleraError
 from providers.galera.accounts import password_hash, set_password
 from tests.e2e.galera_service.checks import checked

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from operations.galera import overrides
+from galera_swarm.cli.operations.galera import overrides
 from tests.e2e.galera_service.disk_states import (
     DATA,
     SETTINGS,

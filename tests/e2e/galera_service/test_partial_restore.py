@@ -9,9 +9,9 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from operations.backup.extract import extract, read_request
-from operations.backup.search import search
-from operations.errors import OperationError
+from galera_swarm.cli.operations.backup.extract import extract, read_request
+from galera_swarm.cli.operations.backup.search import search
+from galera_swarm.cli.operations.errors import OperationError
 from tests.e2e.galera_service.backups import Agents, backed_up_pair, last_gtid
 from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually
 from tests.e2e.galera_service.random_sql import Dice, everything, quoted, rows

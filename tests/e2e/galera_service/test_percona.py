@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from settings.flavors import FLAVORS
+from galera_swarm.settings.flavors import FLAVORS
 from tests.e2e.galera_service import test_member, test_recovery
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members

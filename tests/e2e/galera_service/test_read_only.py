@@ -6,15 +6,15 @@ from contextlib import nullcontext
 
 import pytest
 
-from client.accounts import take_inventory
-from operations.consistency import check
+from galera_swarm.cli.client.accounts import take_inventory
+from galera_swarm.cli.operations.consistency import check
+from galera_swarm.services.agent_common.login import AGENT_USER
+from galera_swarm.services.replication.replication_agent.errors import SqlError
+from galera_swarm.services.replication.replication_agent.fence import lower_fence, raise_fence
+from galera_swarm.services.replication.replication_agent.server import Login
+from galera_swarm.services.replication.replication_agent.stored import Fence
+from galera_swarm.settings import binary_log
 from providers.galera import DatabaseUserProvider
-from services.agent_common.login import AGENT_USER
-from services.replication.replication_agent.errors import SqlError
-from services.replication.replication_agent.fence import lower_fence, raise_fence
-from services.replication.replication_agent.server import Login
-from services.replication.replication_agent.stored import Fence
-from settings import binary_log
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.fake_ssh import FakeServer, fake_stack

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from sandbox.nodes.image_sources import DATABASE_ON_UUTILS
+from galera_swarm.sandbox.nodes.image_sources import DATABASE_ON_UUTILS
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually
 

@@ -9,10 +9,10 @@ from collections.abc import Iterator, Sequence
 import pymysql
 import pytest
 
-from services.checks.checks_agent import checksums
-from services.checks.checks_agent.sql import Connection, rows
-from settings import grants
-from status import checks, consistency
+from galera_swarm.cli.status import checks, consistency
+from galera_swarm.services.checks.checks_agent import checksums
+from galera_swarm.services.checks.checks_agent.sql import Connection, rows
+from galera_swarm.settings import grants
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.checks import checked
 from tests.e2e.galera_service.conftest import closed_at_the_end

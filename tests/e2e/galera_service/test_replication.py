@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 import pytest
 
+from galera_swarm.services.replication.replication_agent.errors import SqlError
 from providers.galera.accounts import password_hash
-from services.replication.replication_agent.errors import SqlError
 from tests.e2e.galera_service.followers import Followers, Shop, cluster
 from tests.e2e.galera_service.members import docker, eventually
 from tests.e2e.galera_service.sources import Source, source_server

@@ -9,16 +9,20 @@ from typing import Any
 
 import pytest
 
-from services.agent_common.quoting import identifier
-from services.replication.replication_agent import copying_schema
-from services.replication.replication_agent.catalog import Name
-from services.replication.replication_agent.compare import Comparison, compare
-from services.replication.replication_agent.copying import Progress, Selection, copy_databases
-from services.replication.replication_agent.errors import ReplicationError, SqlError
-from services.replication.replication_agent.position import Position
-from services.replication.replication_agent.server import Login, Server
-from services.replication.replication_agent.snapshot import allow_releasing, current_position, locate_snapshot
-from settings.model.backup import Backup
+from galera_swarm.services.agent_common.quoting import identifier
+from galera_swarm.services.replication.replication_agent import copying_schema
+from galera_swarm.services.replication.replication_agent.catalog import Name
+from galera_swarm.services.replication.replication_agent.compare import Comparison, compare
+from galera_swarm.services.replication.replication_agent.copying import Progress, Selection, copy_databases
+from galera_swarm.services.replication.replication_agent.errors import ReplicationError, SqlError
+from galera_swarm.services.replication.replication_agent.position import Position
+from galera_swarm.services.replication.replication_agent.server import Login, Server
+from galera_swarm.services.replication.replication_agent.snapshot import (
+    allow_releasing,
+    current_position,
+    locate_snapshot,
+)
+from galera_swarm.settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service import awkward
 from tests.e2e.galera_service.conftest import closed_at_the_end

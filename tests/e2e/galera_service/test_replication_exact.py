@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from services.replication.replication_agent.errors import SqlError
+from galera_swarm.services.replication.replication_agent.errors import SqlError
 from tests.e2e.galera_service.followers import Followers, Shop, cluster
 from tests.e2e.galera_service.members import eventually
 from tests.e2e.galera_service.sources import Source, source_server

@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from services.replication.replication_agent.config import Config
-from services.replication.replication_agent.state import State
-from services.replication.replication_agent.upkeep import adopt_domain
+from galera_swarm.services.replication.replication_agent.config import Config
+from galera_swarm.services.replication.replication_agent.state import State
+from galera_swarm.services.replication.replication_agent.upkeep import adopt_domain
 from tests.e2e.galera_service.followers import Followers, Shop, cluster
 from tests.e2e.galera_service.members import docker, eventually
 

@@ -8,14 +8,17 @@ from contextlib import ExitStack
 
 import pytest
 
-from services.replication.replication_agent.accounts import Accounts, sync_accounts
-from services.replication.replication_agent.checks import collisions, examine
-from services.replication.replication_agent.errors import ReplicationError, SqlError
-from services.replication.replication_agent.mysql_position import resume_position, unlimited_session
-from services.replication.replication_agent.position import Position
-from services.replication.replication_agent.replica import Replica
-from services.replication.replication_agent.server import Login, Server
-from settings.model.backup import Backup
+from galera_swarm.services.replication.replication_agent.accounts import Accounts, sync_accounts
+from galera_swarm.services.replication.replication_agent.checks import collisions, examine
+from galera_swarm.services.replication.replication_agent.errors import ReplicationError, SqlError
+from galera_swarm.services.replication.replication_agent.mysql_position import (
+    resume_position,
+    unlimited_session,
+)
+from galera_swarm.services.replication.replication_agent.position import Position
+from galera_swarm.services.replication.replication_agent.replica import Replica
+from galera_swarm.services.replication.replication_agent.server import Login, Server
+from galera_swarm.settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, eventually

@@ -7,12 +7,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from client.outputs import Outputs
-from operations.consistency import repair
-from operations.errors import OperationError
+from galera_swarm.cli.client.outputs import Outputs
+from galera_swarm.cli.operations.consistency import repair
+from galera_swarm.cli.operations.errors import OperationError
+from galera_swarm.workstation.errors import PartlyDoneError
 from tests.e2e.galera_service.fake_ssh import fake_stack
 from tests.e2e.galera_service.members import NOTES, Members, docker, eventually
-from tools.errors import PartlyDoneError
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 

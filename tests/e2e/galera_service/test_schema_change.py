@@ -11,10 +11,10 @@ import pymysql
 import pytest
 
 from bench.database import sysbench
-from client.members import query
-from settings.model.backup import Backup
-from settings.model.database import Database
-from status.schema_change import read_schema_change
+from galera_swarm.cli.client.members import query
+from galera_swarm.cli.status.schema_change import read_schema_change
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.database import Database
 from tests.e2e.alarms import Diary
 from tests.e2e.cloud import ROOT, build_image
 from tests.e2e.galera_service.backups import BESIDE, Agents, Here

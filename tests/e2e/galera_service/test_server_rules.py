@@ -7,8 +7,8 @@ import pytest
 
 from components.host import priority
 from tests.e2e.galera_service.alert_cases import judge
-from tests.unit.client.fake_server import Damage, FakeServer
-from tests.unit.client.server_damage import HEALTHY, PROBLEMS, WARNINGS, doctor
+from tests.unit.cli.client.fake_server import Damage, FakeServer
+from tests.unit.cli.client.server_damage import HEALTHY, PROBLEMS, WARNINGS, doctor
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 

@@ -14,7 +14,7 @@ import pytest
 from pymysql.constants import COMMAND
 
 from bench.database import sysbench
-from operations.drill.ledger import is_alive
+from galera_swarm.cli.operations.drill.ledger import is_alive
 from tests.e2e import pools
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import LIMIT_SECONDS, Members, cut_off, docker, eventually

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 import pytest
 
 from components.galera.timeouts import galera_environment
-from settings import provider_options, sizing
-from settings.model import StackConfig
+from galera_swarm.settings import provider_options, sizing
+from galera_swarm.settings.model import StackConfig
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Ledger, Members, eventually

@@ -14,8 +14,8 @@ from pathlib import Path
 
 import pytest
 
-from operations.errors import OperationError
-from operations.shell import sql
+from galera_swarm.cli.operations.errors import OperationError
+from galera_swarm.cli.operations.shell import sql
 from tests.e2e.galera_service.fake_ssh import FAKE_HOST, fake_stack
 from tests.e2e.galera_service.members import Members, docker, eventually
 

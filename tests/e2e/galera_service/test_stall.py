@@ -11,10 +11,10 @@ import pymysql
 import pytest
 from pymysql.constants import COMMAND
 
-from operations.drill.ledger import is_alive
+from galera_swarm.cli.operations.drill.ledger import is_alive
+from galera_swarm.services.agent_common.locks import IS_LOCKED
+from galera_swarm.settings.model.backup import Backup
 from providers.galera.reports import parse_report
-from services.agent_common.locks import IS_LOCKED
-from settings.model.backup import Backup
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually
 from tests.e2e.galera_service.small_disks import fill, leave_free, make_room, small_disks

@@ -12,15 +12,15 @@ from typing import Any
 import pytest
 
 from components.wordpress.files import REPLICA_FILES
+from galera_swarm.settings.model.wordpress import WordPress
 from providers.wordpress.replicas import page_fault
-from settings.model.wordpress import WordPress
 from tests.e2e.cloud import ROOT, build_image
 from tests.e2e.galera_service.members import Members, address_of, docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 IMAGE = WordPress().image
-SCRIPTS = ROOT / "services" / "wordpress"
+SCRIPTS = ROOT / "galera_swarm" / "services" / "wordpress"
 ORDER = {"title": "Made by a test", "user": "admin", "email": "admin@sandbox.test", "password": "geheim"}
 #: Loaded before the installation: at the first query that looks like that, this happens, or is asked instead.
 CUT = """<?php

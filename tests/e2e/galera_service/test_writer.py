@@ -8,7 +8,7 @@ import pymysql
 import pytest
 from pymysql.converters import escape_string
 
-from operations.drill.ledger import is_alive
+from galera_swarm.cli.operations.drill.ledger import is_alive
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, cut_off, docker, eventually

@@ -15,10 +15,10 @@ from components.load_balancer.config import STATS_PORT
 from components.monitoring import config, grafana
 from components.monitoring.config import Target, Targets
 from components.monitoring.messages import alertmanager
+from galera_swarm.settings.model.aerospike import Aerospike
+from galera_swarm.settings.model.etcd import Etcd
+from galera_swarm.settings.model.monitoring import ACCOUNT, AlertMail, Alerts, Monitoring
 from providers.pki.x509 import Names, new_key, self_signed, signed
-from settings.model.aerospike import Aerospike
-from settings.model.etcd import Etcd
-from settings.model.monitoring import ACCOUNT, AlertMail, Alerts, Monitoring
 from tests.e2e.alarms import Alarms, hasty_rules
 from tests.e2e.cloud import build_image
 from tests.e2e.figures import Figures

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from settings.model.etcd import Etcd
+from galera_swarm.settings.model.etcd import Etcd
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
 from tests.e2e.ended_certificates import all_ended

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from commands.main import PARTLY_DONE
+from galera_swarm.cli.commands.main import PARTLY_DONE
 from tests.e2e.broken_servers import FLUSH_FILTER
 from tests.e2e.cluster import Cluster
 from tests.e2e.stack import temporary_stack

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from settings.model.consul import Consul
+from galera_swarm.settings.model.consul import Consul
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
 from tests.e2e.homogeneous import PATIENCE, deployed, histories, on_manager, stopped

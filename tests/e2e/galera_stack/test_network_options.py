@@ -9,8 +9,8 @@ import pytest
 from google.protobuf import struct_pb2
 from pulumi.runtime.proto import provider_pb2, provider_pb2_grpc
 
+from galera_swarm.workstation.checkout import PULUMI_HOME, plugin_versions
 from tests.unit.components.stacks import NETWORK, Stacks
-from tools.checkout import PULUMI_HOME, plugin_versions
 
 pytestmark = pytest.mark.e2e
 

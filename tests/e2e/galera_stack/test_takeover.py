@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from settings import stack_file
+from galera_swarm.settings import stack_file
 from tests.e2e.balancer_clients import balancer_ports
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster

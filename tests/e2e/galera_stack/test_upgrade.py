@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from settings.model.etcd import Etcd
+from galera_swarm.settings.model.etcd import Etcd
 from tests.e2e.cloud import bring_images, kill_database, on_node
 from tests.e2e.ledger import Endpoint, Ledger, ask, endpoints_of, synced
 from tests.e2e.stack import Stack, await_condition, temporary_stack

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from settings.model.consul import Consul
-from settings.model.etcd import Etcd
+from galera_swarm.settings.model.consul import Consul
+from galera_swarm.settings.model.etcd import Etcd
 from tests.e2e.cloud import bring_images
 from tests.e2e.keys import Keys
 from tests.e2e.stack import Stack, temporary_stack

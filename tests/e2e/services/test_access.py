@@ -10,7 +10,7 @@ import pytest
 
 from components.host import DiskPlan
 from components.preflight.facts import Facts, facts_script
-from sandbox.nodes.networks import PLANS
+from galera_swarm.sandbox.nodes.networks import PLANS
 from tests.e2e.cloud import node_container, on_node
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import full_stack

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from operations.deploy.changes import losses
+from galera_swarm.cli.operations.deploy.changes import losses
 from providers.aerospike.info_protocol import InfoError, ask, checked, number, pairs, seeds
 from tests.e2e.cloud import docker, node_container, on_node, sandbox
 from tests.e2e.stack import Stack, await_condition, temporary_stack

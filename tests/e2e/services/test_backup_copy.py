@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from settings.model.backup import Backup, BackupSource, BackupStore
+from galera_swarm.settings.model.backup import Backup, BackupSource, BackupStore
 from tests.e2e.cloud import bring_images, docker, node_container
 from tests.e2e.restore_points import restore_point
 from tests.e2e.services.stack_commands import run, sql

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from settings.model.backup import Backup, BackupSource, BackupStore
+from galera_swarm.settings.model.backup import Backup, BackupSource, BackupStore
 from tests.e2e.cloud import bring_images, docker, node_container
 from tests.e2e.services.stack_commands import run, sql
 from tests.e2e.stack import Stack, await_condition, temporary_stack

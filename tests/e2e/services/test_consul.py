@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from settings.model.database import Database
-from settings.model.network import Network
+from galera_swarm.settings.model.database import Database
+from galera_swarm.settings.model.network import Network
 from tests.e2e.cloud import docker, kill_database, node_container, on_node, seen_on
 from tests.e2e.cluster import Cluster
 from tests.e2e.neighbour import only_published_ports_answer

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from sandbox.nodes.layout import PRIVATE_GATEWAY
+from galera_swarm.sandbox.nodes.layout import PRIVATE_GATEWAY
 from tests.e2e.cloud import boot_servers, kill_servers, node_container
 from tests.e2e.cluster import Cluster
 from tests.e2e.docker_keys import REACHING

@@ -20,9 +20,9 @@ from typing import Any
 import pymysql
 import pytest
 
-from operations.planned_work import LEASE_SECONDS, SETTLE_SECONDS
-from sandbox.nodes.layout import PRIVATE_GATEWAY
-from settings import stack_file
+from galera_swarm.cli.operations.planned_work import LEASE_SECONDS, SETTLE_SECONDS
+from galera_swarm.sandbox.nodes.layout import PRIVATE_GATEWAY
+from galera_swarm.settings import stack_file
 from tests import certificate_chain as chain
 from tests.e2e.cloud import bring_images, guests, on_node
 from tests.e2e.fake_receivers import SERVICES, FakeReceivers, fake_receivers
@@ -266,7 +266,13 @@ def test_patch_silences_one_server_even_if_that_runs_alertmanager(outputs: dict[
 def test_the_silence_of_a_killed_up_ends(outputs: dict[str, Any], is_killed_too: bool) -> None:
     """At once if its helper process survives, which sees its stdin close; else it expires."""
     before = len(silences(outputs))
-    command = [str(ROOT / "tools" / "run"), "python", "-m", "operations.monitoring.during_up", NAME]
+    command = [
+        str(ROOT / "tools" / "run"),
+        "python",
+        "-m",
+        "galera_swarm.cli.operations.monitoring.during_up",
+        NAME,
+    ]
     with subprocess.Popen(command, cwd=ROOT, stdin=subprocess.PIPE) as helper:
         await_condition("a silence", lambda: len(silences(outputs)) > before, 120)
         if is_killed_too:

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from galera_swarm.settings.model.etcd import Etcd
 from providers.pki import AuthorityProvider, CertificateProvider
-from settings.model.etcd import Etcd
 from tests.e2e.cloud import boot_servers, kill_servers, node_container, on_node, seen_on
 from tests.e2e.cluster import Cluster
 from tests.e2e.keys import KeyLedger, Keys

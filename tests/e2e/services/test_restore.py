@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
-from operations.backup.agents import agents_of, ask_any
-from operations.backup.listing import Stored, shown, stored
-from operations.errors import OperationError
-from settings.model.backup import Backup
+from galera_swarm.cli.operations.backup.agents import agents_of, ask_any
+from galera_swarm.cli.operations.backup.listing import Stored, shown, stored
+from galera_swarm.cli.operations.errors import OperationError
+from galera_swarm.settings.model.backup import Backup
 from tests.e2e.cloud import bring_images, docker, node_container
 from tests.e2e.cluster import Cluster
 from tests.e2e.ledger import Ledger, ask, connect

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from galera_swarm.settings.model.database import Database
 from providers.swarm import RunningServiceProvider, SwarmError
-from settings.model.database import Database
 from tests.e2e.cloud import on_node
 from tests.e2e.services.conftest import NAME
 from tests.e2e.stack import Stack, await_condition

@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from services.replication.replication_agent.errors import SqlError
-from services.replication.replication_agent.server import Login
-from settings.model.backup import Backup
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.services.replication.replication_agent.errors import SqlError
+from galera_swarm.services.replication.replication_agent.server import Login
+from galera_swarm.settings.model.backup import Backup
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import bring_images, docker, node_container
 from tests.e2e.galera_service.followers import Shop
 from tests.e2e.restore_points import restore_point

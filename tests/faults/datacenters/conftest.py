@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from bench.results import Figure
-from settings.model.load_balancer import LoadBalancer
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.cluster import Cluster
 from tests.e2e.stack import temporary_stack

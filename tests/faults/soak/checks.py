@@ -9,7 +9,7 @@ from typing import Any
 
 import pymysql
 
-from commands.main import PARTLY_DONE
+from galera_swarm.cli.commands.main import PARTLY_DONE
 from tests.e2e.ledger import ask
 from tests.e2e.stack import await_condition
 from tests.faults.soak.activities import INTERRUPTED_COPY

@@ -8,11 +8,11 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import redirect_stderr, suppress
 
-from sandbox.cli import faults
-from sandbox.nodes.disks import Disks
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.layout import PRIVATE_GATEWAY, PRIVATE_SUBNET, checkout_layout
-from sandbox.nodes.power import Power
+from galera_swarm.sandbox.cli import faults
+from galera_swarm.sandbox.nodes.disks import Disks
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.layout import PRIVATE_GATEWAY, PRIVATE_SUBNET, checkout_layout
+from galera_swarm.sandbox.nodes.power import Power
 from tests.faults.soak import sickness
 from tests.faults.soak.site import MEMBER, Server, processes
 

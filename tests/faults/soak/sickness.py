@@ -14,9 +14,9 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.layout import checkout_layout
-from sandbox.nodes.power_cut import WritesKeptError, data_filesystem
+from galera_swarm.sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.layout import checkout_layout
+from galera_swarm.sandbox.nodes.power_cut import WritesKeptError, data_filesystem
 from tests.e2e.stack import await_condition
 from tests.faults.soak.site import Server
 

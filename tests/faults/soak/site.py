@@ -12,9 +12,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from commands.main import PARTLY_DONE
-from sandbox.nodes.layout import GUEST_LABEL, NAME_LABEL, checkout_layout
-from settings import stack_file
+from galera_swarm.cli.commands.main import PARTLY_DONE
+from galera_swarm.sandbox.nodes.layout import GUEST_LABEL, NAME_LABEL, checkout_layout
+from galera_swarm.settings import stack_file
 from tests.e2e.cloud import bring_images, docker
 from tests.e2e.cluster import Cluster
 from tests.e2e.full_stack import images_of

@@ -11,7 +11,7 @@ import pytest
 
 from bench.results import Figure
 from components.load_balancer.config import READER_PORT
-from settings.model.backup import Backup
+from galera_swarm.settings.model.backup import Backup
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import Members, eventually
 from tests.e2e.galera_service.small_disks import fill, make_room, small_disks

@@ -10,9 +10,9 @@ import pytest
 
 from bench.database import sysbench
 from bench.database.sysbench import Access, SysbenchError
-from sandbox.nodes.base_system import BaseSystems
-from sandbox.nodes.errors import HostError
-from sandbox.nodes.layout import Layout
+from galera_swarm.sandbox.nodes.base_system import BaseSystems
+from galera_swarm.sandbox.nodes.errors import HostError
+from galera_swarm.sandbox.nodes.layout import Layout
 
 REPORT = """
 SQL statistics:

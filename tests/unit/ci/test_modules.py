@@ -42,8 +42,8 @@ def test_every_package_of_the_program_is_covered() -> None:
     apart = {"bench", "tests"}
     packages = {file.parent.name for file in ROOT.glob("*/__init__.py")} - apart
     services = {
-        f"services/{directory.name}"
-        for directory in (ROOT / "services").iterdir()
+        f"galera_swarm/services/{directory.name}"
+        for directory in (ROOT / "galera_swarm" / "services").iterdir()
         if directory.is_dir() and directory.name[0].isalpha()
     }
     assert [

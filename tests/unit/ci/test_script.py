@@ -40,7 +40,7 @@ def checkout(tmp_path: Path) -> Path:
     for directory in (".ci", "tests/ci"):
         shutil.copytree(ROOT / directory, tmp_path / directory)
     shutil.copy(ROOT / ".gitignore", tmp_path)
-    program(tmp_path / "services/galera/events/events.sh", "")
+    program(tmp_path / "galera_swarm/services/galera/events/events.sh", "")
     identity = ("-c", "user.name=t", "-c", "user.email=t@example.com", "-c", "commit.gpgSign=false")
     for words in (("init", "-q"), ("add", "services"), (*identity, "commit", "-qm", "events")):
         subprocess.run(["git", *words], cwd=tmp_path, check=True)
@@ -83,8 +83,10 @@ def test_it_runs_what_it_planned_and_accounts_for_every_module(checkout: Path) -
 
     status, lines, calls = ci(checkout)
     assert status == 0
-    assert calls.startswith("make setup\n-m sandbox down --others\nmake lint\nmake test\nmake test-story\n")
-    assert calls.endswith("-m sandbox down\n")
+    assert calls.startswith(
+        "make setup\n-m galera_swarm.sandbox down --others\nmake lint\nmake test\nmake test-story\n"
+    )
+    assert calls.endswith("-m galera_swarm.sandbox down\n")
     assert (
         paths(lines, "ran")
         == {SOAK, README, *paths(planned, " ")}
@@ -181,7 +183,7 @@ def test_a_complete_run_repeats_only_what_has_not_passed_on_the_same_source(chec
     assert complete(checkout, "--status")[0] == 1
     (checkout / "test_new.py").unlink()
 
-    program(checkout / "services/galera/events/events.sh", "changed")
+    program(checkout / "galera_swarm/services/galera/events/events.sh", "changed")
     status, shown, calls = complete(checkout, "--status")
     assert (status, calls) == (1, [])
     assert f"{CHANGED}: not run" in shown

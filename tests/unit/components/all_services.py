@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from settings.model import StackConfig
+from galera_swarm.settings.model import StackConfig
 
 EVERYTHING: dict[str, Any] = {
     **{f"{name}.enabled": True for name in StackConfig().services},

@@ -9,8 +9,8 @@ from unittest import mock
 import pulumi
 
 from components.stack import deploy
-from operations.deploy.changes import losses
-from settings.deployed import deployed_resources
+from galera_swarm.cli.operations.deploy.changes import losses
+from galera_swarm.settings.deployed import deployed_resources
 from tests.unit.components.fake_engine import FakeEngine, run
 from tests.unit.components.stacks import SERVICE, Stacks
 

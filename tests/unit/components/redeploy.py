@@ -4,7 +4,7 @@ from dataclasses import replace
 from typing import Any
 
 from components.stack import deploy
-from settings.deployed import deployed_resources, first_name
+from galera_swarm.settings.deployed import deployed_resources, first_name
 from tests.unit.components.fake_engine import FakeEngine, run
 from tests.unit.components.stacks import Stacks
 

@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Any
 
 from components.stack import deploy
-from settings import Settings, parse
-from settings.model import StackConfig
-from settings.stack_file import read
+from galera_swarm.settings import Settings, parse
+from galera_swarm.settings.model import StackConfig
+from galera_swarm.settings.stack_file import read
 from tests.unit.components.fake_engine import FakeEngine, Registration, run
 from tests.unit.components.fake_world import World
 from tests.unit.settings.config import spoil

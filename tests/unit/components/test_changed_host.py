@@ -4,7 +4,7 @@ from copy import copy
 
 import pytest
 
-from settings.changes import RECORD
+from galera_swarm.settings.changes import RECORD
 from tests.unit.components.changed_stack import ONE, changed
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.stacks import PASSWORD, USER, Stacks, touched

@@ -8,11 +8,11 @@ import pulumi
 import pytest
 
 import components.stack
-import settings
+import galera_swarm.settings as settings
 from components import cloud_account
 from components.cloud_account import CLOUD_ACCOUNT
 from components.image_tags import IMAGE_TAGS
-from settings import Problem, Settings, parse
+from galera_swarm.settings import Problem, Settings, parse
 from tests.unit.settings.config import MISSING, TODAY, spoil
 
 ROOT = Path(__file__).resolve().parents[3]

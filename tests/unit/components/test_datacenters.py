@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 
 from components.stack import deploy
-from settings import Settings, datacenters, parse
-from settings.deployed import deployed_resources
-from settings.stack_file import read
+from galera_swarm.settings import Settings, datacenters, parse
+from galera_swarm.settings.deployed import deployed_resources
+from galera_swarm.settings.stack_file import read
 from tests.unit.components.fake_engine import FakeEngine, run
 from tests.unit.components.stacks import CONFIG, ROOT, SERVICE, Stacks, touched
 from tests.unit.settings.config import NUMBERS, THREE, WAN_ENVIRONMENT, spoil

@@ -19,7 +19,7 @@ from components.public import (
     deploy,
 )
 from components.safeguards import OWN_TYPES
-from settings.deployed import deployed_resources
+from galera_swarm.settings.deployed import deployed_resources
 from tests.unit.components.all_services import EVERYTHING
 from tests.unit.components.fake_engine import FakeEngine, opened, run
 from tests.unit.components.stacks import COMMAND, GUEST, IMAGE, SERVICE, SYNCED, USER, Stacks, touched

@@ -5,8 +5,8 @@ from typing import Any
 import pulumi
 import pytest
 
-from settings.changes import leaves
-from settings.effects import RULES, Effect, effect_of
+from galera_swarm.settings.changes import leaves
+from galera_swarm.settings.effects import RULES, Effect, effect_of
 from tests.e2e.docker_keys import REACHING
 from tests.unit.components.changed_stack import HOMOGENEOUS, NFS, ONE, RECORDS, S3, VOLUME, changed, restarted
 from tests.unit.components.fake_engine import RefusedError

@@ -7,7 +7,7 @@ import pytest
 
 from components import image_tags
 from components.image_tags import IMAGE_TAGS
-from settings import Problem, Settings, parse
+from galera_swarm.settings import Problem, Settings, parse
 from tests.unit.settings.config import TODAY, spoil
 
 

@@ -11,7 +11,7 @@ import pytest
 from components.monitoring import grafana
 from components.monitoring.config import page_access
 from components.monitoring.messages import alertmanager
-from settings.model.monitoring import Alerts
+from galera_swarm.settings.model.monitoring import Alerts
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.own_certificate import OWN, OWN_ENDS
 from tests.unit.components.stacks import (
@@ -155,7 +155,7 @@ def test_no_alert_begins_again_when_prometheus_does(on: FakeEngine) -> None:
     """It takes up those again that wait at least as long as its grace period; the others would seem over."""
     given = on[SERVICE, "monitoring"].plain["taskSpec"]["containerSpec"]["args"]
     grace = next((argument.partition("=")[2] for argument in given if "for-grace-period=" in argument), "10m")
-    rules = (ROOT / "services" / "monitoring" / "alerts.yml").read_text()
+    rules = (ROOT / "galera_swarm" / "services" / "monitoring" / "alerts.yml").read_text()
     waits = [minutes(duration) for duration in re.findall(r"for: (\w+)", rules)]
     assert len(waits) == rules.count("- alert: ")
     assert min(filter(None, waits)) >= minutes(grace), "one without a wait fires at the first evaluation"
@@ -190,7 +190,7 @@ def test_grafana_finds_figures_and_dashboards_from_the_first_minute(stacks: Stac
     (provider,) = json.loads(text(engine, CONFIG, "monitoring-grafana-provider"))["providers"]
     boards = {path for path in files if path.startswith(provider["options"]["path"])}
     assert {path.rpartition("/")[2] for path in boards} == {
-        file.name for file in (ROOT / "services" / "monitoring" / "dashboards").iterdir()
+        file.name for file in (ROOT / "galera_swarm" / "services" / "monitoring" / "dashboards").iterdir()
     }
     assert container["env"]["GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH"] in boards
     assert word not in json.dumps(container)
@@ -306,7 +306,7 @@ def test_switched_on_it_restarts_who_tells_figures_and_no_member(stacks: Stacks,
 
 
 def test_each_alert_names_a_section_that_there_is() -> None:
-    rules = (ROOT / "services" / "monitoring" / "alerts.yml").read_text()
+    rules = (ROOT / "galera_swarm" / "services" / "monitoring" / "alerts.yml").read_text()
     helps = re.findall(r"help: (\S+)#(\S+)", rules)
     assert len(helps) == rules.count("- alert: ")
     assert [anchor for page, anchor in helps if anchor not in anchors(ROOT / page)] == []

@@ -5,9 +5,9 @@ from typing import Any
 import pytest
 
 from components.stack import deploy
-from settings import Settings, default_tls, parse, running
-from settings.deployed import deployed_resources
-from settings.stack_file import read
+from galera_swarm.settings import Settings, default_tls, parse, running
+from galera_swarm.settings.deployed import deployed_resources
+from galera_swarm.settings.stack_file import read
 from tests.unit.components.fake_engine import run
 from tests.unit.components.fake_wire import opened
 from tests.unit.components.stacks import EVERYTHING, NO_TLS, ROOT, SERVICE, Stacks, touched

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from components.stack import deploy
-from settings import Settings, parse
-from settings.stack_file import read
+from galera_swarm.settings import Settings, parse
+from galera_swarm.settings.stack_file import read
 from tests.unit.components.fake_engine import FakeEngine, RefusedError, run
 from tests.unit.components.stacks import CONFIG, GUARD, GUEST, NETWORK, ROOT, SECRET, Stacks
 

@@ -13,10 +13,10 @@ import pytest
 from pulumi.dynamic import Config, ConfigureRequest
 
 from components.stack import deploy
+from galera_swarm.settings.changes import RECORD
 from providers import forced_replacement
 from providers.destroy_guard import PASSWORDS_STORED, DestroyGuardProvider, DestroyRefusedError
 from providers.forced_replacement import DEPLOYED_AS
-from settings.changes import RECORD
 from tests.unit.components.all_services import EVERYTHING
 from tests.unit.components.fake_engine import opened, run
 from tests.unit.components.redeploy import BUCKET, S3, again

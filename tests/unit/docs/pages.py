@@ -24,7 +24,7 @@ CONTAINER_EXAMPLES = re.findall(
     r"```python\n(.*?)```", CONTAINER_PAGE.read_text().partition("## In a program of your own")[0], re.DOTALL
 )
 
-RULES = yaml.safe_load((ROOT / "services/monitoring/alerts.yml").read_text())
+RULES = yaml.safe_load((ROOT / "galera_swarm/services/monitoring/alerts.yml").read_text())
 ALERTS = {
     rule["alert"]: rule["annotations"]
     for group in RULES["groups"]

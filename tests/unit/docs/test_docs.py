@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from galera_swarm.carried import CARRIED
-from settings import reference, schema
+from galera_swarm.launcher.carried import CARRIED
+from galera_swarm.settings import reference, schema
 from tests.unit.docs.pages import PAGES, ROOT, anchors, name_of
 
 REFERENCE_HEAD = "## Reference"

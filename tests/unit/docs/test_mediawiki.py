@@ -2,7 +2,7 @@
 
 import yaml
 
-from sandbox.nodes.image_sources import has_source
+from galera_swarm.sandbox.nodes.image_sources import has_source
 from tests.unit.docs.pages import ROOT
 
 

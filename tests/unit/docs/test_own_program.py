@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from galera_swarm import carried, packing, typed_copy
+from galera_swarm.launcher import carried, packing, typed_copy
 from tests.unit.docs.pages import CONTAINER_EXAMPLES
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -25,7 +25,7 @@ import json, sys
 from pathlib import Path
 import galera_swarm.pieces
 import components.cloud_account
-from settings.stack_file import read
+from galera_swarm.settings.stack_file import read
 from tests.unit.components.fake_engine import run
 import pulumi
 components.cloud_account.preflight = lambda *_: None

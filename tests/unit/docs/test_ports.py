@@ -1,6 +1,6 @@
 """The manual lists the ports of every service. tests/e2e/services/test_access.py looks at a real server."""
 
-from settings.ports import ports_of
+from galera_swarm.settings.ports import ports_of
 from tests.manual_ports import documented_ports
 from tests.unit.components.stacks import EVERYTHING
 from tests.unit.settings.config import sound, spoil

@@ -10,11 +10,11 @@ from unittest import mock
 
 import pytest
 
-from commands.tree import ALIASES, COMMANDS, parse
-from galera_swarm import command_line
-from sandbox.cli.parser import build_parser
+from galera_swarm.cli.commands.tree import ALIASES, COMMANDS, parse
+from galera_swarm.launcher import command_line
+from galera_swarm.sandbox.cli.parser import build_parser
+from galera_swarm.workstation.errors import ToolError
 from tests.unit.docs.pages import PAGES, ROOT, name_of
-from tools.errors import ToolError
 
 _CODE = re.compile(r"^ *```(\w*)\n(.*?)^ *```|^    (galera-swarm [a-z][^\n]*)|`([^`\n]+)`", re.M | re.S)
 _START = re.compile(r"(?<![\w/.-])(galera-swarm|tools/cli|make|python -m(?= sandbox)) (?=[a-z-])")

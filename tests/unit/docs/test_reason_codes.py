@@ -12,7 +12,9 @@ _CODE = re.compile(
 
 
 def test_every_code_is_documented() -> None:
-    scripts = (path.read_text() for path in (ROOT / "services/galera").rglob("*") if path.is_file())
+    scripts = (
+        path.read_text() for path in (ROOT / "galera_swarm/services/galera").rglob("*") if path.is_file()
+    )
     codes = {first or other for text in scripts for first, other in _CODE.findall(text)}
     pages = [ROOT / "docs/reference/member.md", *(ROOT / "docs/runbooks").glob("*.md")]
     manual = "".join(page.read_text() for page in pages)

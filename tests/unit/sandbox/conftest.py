@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from sandbox.api.cloud import Cloud
-from sandbox.api.memory import MemoryDriver
-from sandbox.api.store import Store
-from sandbox.api.transactions import Transactions
+from galera_swarm.sandbox.api.cloud import Cloud
+from galera_swarm.sandbox.api.memory import MemoryDriver
+from galera_swarm.sandbox.api.store import Store
+from galera_swarm.sandbox.api.transactions import Transactions
 
 
 @pytest.fixture

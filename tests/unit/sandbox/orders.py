@@ -2,9 +2,9 @@
 
 from typing import Any
 
-from sandbox.api.cloud import Cloud
-from sandbox.api.ordering import OrderFaults, create
-from sandbox.api.requests import from_create
+from galera_swarm.sandbox.api.cloud import Cloud
+from galera_swarm.sandbox.api.ordering import OrderFaults, create
+from galera_swarm.sandbox.api.requests import from_create
 
 
 def request(**changes: Any) -> dict[str, Any]:

@@ -8,11 +8,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sandbox.images.aerospike.standin import partitions
-from sandbox.images.aerospike.standin.cluster import Cluster, Made, Pulse
-from sandbox.images.aerospike.standin.conf import ConfError, read
-from sandbox.images.aerospike.standin.mesh import Mesh
-from sandbox.images.aerospike.standin.metadata import Metadata
+from galera_swarm.sandbox.images.aerospike.standin import partitions
+from galera_swarm.sandbox.images.aerospike.standin.cluster import Cluster, Made, Pulse
+from galera_swarm.sandbox.images.aerospike.standin.conf import ConfError, read
+from galera_swarm.sandbox.images.aerospike.standin.mesh import Mesh
+from galera_swarm.sandbox.images.aerospike.standin.metadata import Metadata
 
 
 @pytest.mark.parametrize(

@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
-from sandbox.api.calls import CallLog
-from sandbox.api.cloud import Cloud
-from sandbox.api.control import Control
-from sandbox.api.faults import Faults
+from galera_swarm.sandbox.api.calls import CallLog
+from galera_swarm.sandbox.api.cloud import Cloud
+from galera_swarm.sandbox.api.control import Control
+from galera_swarm.sandbox.api.faults import Faults
 from tests.unit.sandbox.orders import order
 
 

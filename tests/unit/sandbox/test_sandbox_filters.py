@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sandbox.api.errors import ApiError
-from sandbox.api.filters import apply
+from galera_swarm.sandbox.api.errors import ApiError
+from galera_swarm.sandbox.api.filters import apply
 
 
 def data(*values: Any) -> list[dict[str, Any]]:

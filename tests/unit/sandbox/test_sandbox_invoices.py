@@ -5,13 +5,13 @@ from decimal import Decimal
 
 import pytest
 
-from sandbox.api.catalogue import CLOUD_SERVER, PACKAGES
-from sandbox.api.cloud import Cloud
-from sandbox.api.ordering import OrderFaults, place
-from sandbox.api.records import stamp
-from sandbox.api.requests import UPGRADE_ORDER
-from sandbox.api.usage import Month, months
-from sandbox.api.views.invoices import invoices, pending_invoice
+from galera_swarm.sandbox.api.catalogue import CLOUD_SERVER, PACKAGES
+from galera_swarm.sandbox.api.cloud import Cloud
+from galera_swarm.sandbox.api.ordering import OrderFaults, place
+from galera_swarm.sandbox.api.records import stamp
+from galera_swarm.sandbox.api.requests import UPGRADE_ORDER
+from galera_swarm.sandbox.api.usage import Month, months
+from galera_swarm.sandbox.api.views.invoices import invoices, pending_invoice
 from tests.unit.sandbox.orders import order
 
 HOURLY = Decimal(".106")

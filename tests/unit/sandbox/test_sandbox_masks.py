@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sandbox.api.errors import ApiError
-from sandbox.api.masks import Selection, check, parse, project
-from sandbox.api.schema import SCHEMA
+from galera_swarm.sandbox.api.errors import ApiError
+from galera_swarm.sandbox.api.masks import Selection, check, parse, project
+from galera_swarm.sandbox.api.schema import SCHEMA
 
 GUEST: dict[str, Any] = {
     "id": 7,

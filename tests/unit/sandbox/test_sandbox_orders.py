@@ -11,21 +11,21 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sandbox.api.catalogue import FLAVORS_BY_NAME, PRICES
-from sandbox.api.cloud import Cloud
-from sandbox.api.driver import NodeSpec
-from sandbox.api.errors import ApiError
-from sandbox.api.faults import Faults, ScriptError, read_script
-from sandbox.api.fees import fee
-from sandbox.api.memory import MemoryDriver
-from sandbox.api.offers import CORES, FURTHER_DISKS_GB, MEMORY_GB, resolve_system
-from sandbox.api.ordering import OrderFaults, create, place, verify
-from sandbox.api.places import DATACENTERS
-from sandbox.api.requests import from_container, from_create
-from sandbox.api.store import Store
-from sandbox.api.templates import to_container
-from sandbox.api.transactions import Transactions
-from sandbox.api.wire import decode, encode, encode_fault
+from galera_swarm.sandbox.api.catalogue import FLAVORS_BY_NAME, PRICES
+from galera_swarm.sandbox.api.cloud import Cloud
+from galera_swarm.sandbox.api.driver import NodeSpec
+from galera_swarm.sandbox.api.errors import ApiError
+from galera_swarm.sandbox.api.faults import Faults, ScriptError, read_script
+from galera_swarm.sandbox.api.fees import fee
+from galera_swarm.sandbox.api.memory import MemoryDriver
+from galera_swarm.sandbox.api.offers import CORES, FURTHER_DISKS_GB, MEMORY_GB, resolve_system
+from galera_swarm.sandbox.api.ordering import OrderFaults, create, place, verify
+from galera_swarm.sandbox.api.places import DATACENTERS
+from galera_swarm.sandbox.api.requests import from_container, from_create
+from galera_swarm.sandbox.api.store import Store
+from galera_swarm.sandbox.api.templates import to_container
+from galera_swarm.sandbox.api.transactions import Transactions
+from galera_swarm.sandbox.api.wire import decode, encode, encode_fault
 from tests.unit.sandbox.orders import request
 
 

@@ -1,4 +1,4 @@
-"""`python -m sandbox status` as it is read on a terminal."""
+"""`python -m galera_swarm.sandbox status` as it is read on a terminal."""
 
 import json
 import threading
@@ -9,14 +9,14 @@ from typing import Any
 
 import pytest
 
-from sandbox.api.calls import CallLog
-from sandbox.api.cloud import Cloud
-from sandbox.api.control import Control
-from sandbox.api.faults import Faults
-from sandbox.api.memory import MemoryDriver
-from sandbox.cli import directory, status
-from sandbox.cli.control import NotRunningError
-from sandbox.nodes.layout import Layout
+from galera_swarm.sandbox.api.calls import CallLog
+from galera_swarm.sandbox.api.cloud import Cloud
+from galera_swarm.sandbox.api.control import Control
+from galera_swarm.sandbox.api.faults import Faults
+from galera_swarm.sandbox.api.memory import MemoryDriver
+from galera_swarm.sandbox.cli import directory, status
+from galera_swarm.sandbox.cli.control import NotRunningError
+from galera_swarm.sandbox.nodes.layout import Layout
 from tests.unit.sandbox.orders import order
 from tests.unit.sandbox_nodes.fakes import FakeDocker
 

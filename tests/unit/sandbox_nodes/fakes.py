@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from sandbox.nodes.docker_cli import Docker
+from galera_swarm.sandbox.nodes.docker_cli import Docker
 
 Answer = tuple[int, str, str]
 

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Any
 
-from sandbox.api.driver import NodeSpec
+from galera_swarm.sandbox.api.driver import NodeSpec
 
 PLAIN = NodeSpec(
     guest_id=7,

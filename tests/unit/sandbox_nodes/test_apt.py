@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from sandbox.nodes import apt
-from sandbox.nodes.apt import Source, config_for, debian_sources
-from sandbox.nodes.errors import HostError
-from sandbox.nodes.image_sources import BOOKWORM, TRIXIE
+from galera_swarm.sandbox.nodes import apt
+from galera_swarm.sandbox.nodes.apt import Source, config_for, debian_sources
+from galera_swarm.sandbox.nodes.errors import HostError
+from galera_swarm.sandbox.nodes.image_sources import BOOKWORM, TRIXIE
 
 needs_apt = pytest.mark.skipif(shutil.which("apt-get") is None, reason="there is no apt to read its files")
 

@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
-from sandbox.nodes import apt, base_system
-from sandbox.nodes.apt import AptConfig, Source
-from sandbox.nodes.base_system import BaseSystems, mmdebstrap_command
-from sandbox.nodes.errors import HostError
-from sandbox.nodes.image_sources import BOOKWORM, TRIXIE
-from sandbox.nodes.layout import Layout
-from sandbox.nodes.progress import Progress
+from galera_swarm.sandbox.nodes import apt, base_system
+from galera_swarm.sandbox.nodes.apt import AptConfig, Source
+from galera_swarm.sandbox.nodes.base_system import BaseSystems, mmdebstrap_command
+from galera_swarm.sandbox.nodes.errors import HostError
+from galera_swarm.sandbox.nodes.image_sources import BOOKWORM, TRIXIE
+from galera_swarm.sandbox.nodes.layout import Layout
+from galera_swarm.sandbox.nodes.progress import Progress
 from tests.unit.sandbox_nodes.fakes import FakeDocker
 
 CONFIG = AptConfig(sources=(Source("http://me:secret@mirror.example.com/debian", "trixie"),))

@@ -16,17 +16,17 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
-from sandbox.__main__ import main
-from sandbox.cli import access, control, directory, faults, lifecycle, serving, status
-from sandbox.cli.control import ControlError, NotRunningError
-from sandbox.cli.directory import Server, find
-from sandbox.cli.parser import build_parser
-from sandbox.nodes.errors import DockerError, HostError
-from sandbox.nodes.image_sources import BOOKWORM, NODES, REGISTRY, TRIXIE, Release
-from sandbox.nodes.images import Images
-from sandbox.nodes.layout import CONTENT_LABEL, Layout
-from sandbox.nodes.progress import Progress
-from sandbox.nodes.registry import Registry
+from galera_swarm.sandbox.__main__ import main
+from galera_swarm.sandbox.cli import access, control, directory, faults, lifecycle, serving, status
+from galera_swarm.sandbox.cli.control import ControlError, NotRunningError
+from galera_swarm.sandbox.cli.directory import Server, find
+from galera_swarm.sandbox.cli.parser import build_parser
+from galera_swarm.sandbox.nodes.errors import DockerError, HostError
+from galera_swarm.sandbox.nodes.image_sources import BOOKWORM, NODES, REGISTRY, TRIXIE, Release
+from galera_swarm.sandbox.nodes.images import Images
+from galera_swarm.sandbox.nodes.layout import CONTENT_LABEL, Layout
+from galera_swarm.sandbox.nodes.progress import Progress
+from galera_swarm.sandbox.nodes.registry import Registry
 from tests.unit.sandbox_nodes.fakes import FakeDocker
 
 ONE = Server(100001, "db-1.example.org", "10.140.0.10", "10.141.0.10")

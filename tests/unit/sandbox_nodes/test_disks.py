@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from sandbox.nodes.disks import AttachedDisk, Disks
-from sandbox.nodes.errors import HostError
+from galera_swarm.sandbox.nodes.disks import AttachedDisk, Disks
+from galera_swarm.sandbox.nodes.errors import HostError
 
 
 @pytest.fixture

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sandbox.nodes.docker_cli import Docker, last_line
-from sandbox.nodes.errors import DockerError
+from galera_swarm.sandbox.nodes.docker_cli import Docker, last_line
+from galera_swarm.sandbox.nodes.errors import DockerError
 
 
 def program(path: Path, text: str) -> Docker:

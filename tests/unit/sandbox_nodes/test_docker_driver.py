@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
-from sandbox.api.driver import PowerAction
-from sandbox.nodes import docker_driver
-from sandbox.nodes.disks import AttachedDisk, Disks
-from sandbox.nodes.docker_driver import DockerDriver
-from sandbox.nodes.errors import DockerError, HostError
-from sandbox.nodes.guest import GuestProfile
-from sandbox.nodes.layout import Layout
+from galera_swarm.sandbox.api.driver import PowerAction
+from galera_swarm.sandbox.nodes import docker_driver
+from galera_swarm.sandbox.nodes.disks import AttachedDisk, Disks
+from galera_swarm.sandbox.nodes.docker_driver import DockerDriver
+from galera_swarm.sandbox.nodes.errors import DockerError, HostError
+from galera_swarm.sandbox.nodes.guest import GuestProfile
+from galera_swarm.sandbox.nodes.layout import Layout
 from tests.unit.sandbox_nodes.fakes import FakeDocker
 from tests.unit.sandbox_nodes.specs import spec
 

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from sandbox.nodes import go_programs
-from sandbox.nodes.errors import HostError
-from sandbox.nodes.image_sources import SERVICES, SOURCES, ImageSource
+from galera_swarm.sandbox.nodes import go_programs
+from galera_swarm.sandbox.nodes.errors import HostError
+from galera_swarm.sandbox.nodes.image_sources import SERVICES, SOURCES, ImageSource
 
 
 def source(root: Path) -> ImageSource:

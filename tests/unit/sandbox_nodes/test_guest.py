@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sandbox.nodes.disks import AttachedDisk
-from sandbox.nodes.guest import (
+from galera_swarm.sandbox.nodes.disks import AttachedDisk
+from galera_swarm.sandbox.nodes.guest import (
     GuestProfile,
     archive,
     create_command,
@@ -20,7 +20,7 @@ from sandbox.nodes.guest import (
     machine_arguments,
     resolver,
 )
-from sandbox.nodes.layout import Layout
+from galera_swarm.sandbox.nodes.layout import Layout
 from tests.unit.sandbox_nodes.specs import spec
 
 LAYOUT = Layout(Path("/checkout"))

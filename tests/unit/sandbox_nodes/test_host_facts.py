@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sandbox.nodes.host_facts import (
+from galera_swarm.sandbox.nodes.host_facts import (
     CAPABILITIES,
     HostFacts,
     candidates,

@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
-from sandbox.nodes import https_registry
-from sandbox.nodes.image_sources import SERVICES
-from sandbox.nodes.layout import Layout
-from sandbox.nodes.registry import repository_of
+from galera_swarm.sandbox.nodes import https_registry
+from galera_swarm.sandbox.nodes.image_sources import SERVICES
+from galera_swarm.sandbox.nodes.layout import Layout
+from galera_swarm.sandbox.nodes.registry import repository_of
 from tests.unit.sandbox_nodes.fakes import FakeDocker
 
 IMAGE = "galera-swarm-registry:1"

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from sandbox.nodes import apt, images
-from sandbox.nodes.apt import AptConfig, Source
-from sandbox.nodes.errors import HostError
-from sandbox.nodes.image_sources import (
+from galera_swarm.sandbox.nodes import apt, images
+from galera_swarm.sandbox.nodes.apt import AptConfig, Source
+from galera_swarm.sandbox.nodes.errors import HostError
+from galera_swarm.sandbox.nodes.image_sources import (
     BOOKWORM,
     DATABASE,
     FORKY,
@@ -20,9 +20,9 @@ from sandbox.nodes.image_sources import (
     content_hash,
     sources_of,
 )
-from sandbox.nodes.images import Images
-from sandbox.nodes.layout import CONTENT_LABEL, Layout
-from sandbox.nodes.progress import Progress
+from galera_swarm.sandbox.nodes.images import Images
+from galera_swarm.sandbox.nodes.layout import CONTENT_LABEL, Layout
+from galera_swarm.sandbox.nodes.progress import Progress
 from tests.unit.sandbox_nodes.fakes import FakeDocker
 
 NODE = NODES[BOOKWORM]

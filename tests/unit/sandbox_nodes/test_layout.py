@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from sandbox.nodes.layout import Layout, checkout_layout, layout_of
+from galera_swarm.sandbox.nodes.layout import Layout, checkout_layout, layout_of
 
 
 def test_the_id_follows_from_the_checkouts_real_path(tmp_path: Path) -> None:

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from sandbox.nodes.errors import DockerError, HostError
-from sandbox.nodes.layout import PRIVATE_NETWORK, PUBLIC_NETWORK, Layout
-from sandbox.nodes.networks import PLANS, create_command, ensure_networks, remove_networks
+from galera_swarm.sandbox.nodes.errors import DockerError, HostError
+from galera_swarm.sandbox.nodes.layout import PRIVATE_NETWORK, PUBLIC_NETWORK, Layout
+from galera_swarm.sandbox.nodes.networks import PLANS, create_command, ensure_networks, remove_networks
 from tests.unit.sandbox_nodes.fakes import FakeDocker
 
 LAYOUT = Layout(Path("/checkout"))

@@ -8,9 +8,9 @@ from types import MappingProxyType
 
 import pytest
 
-from sandbox.cli import lifecycle, serving
-from sandbox.cli.parser import build_parser
-from sandbox.nodes.layout import Layout, checkout_layout
+from galera_swarm.sandbox.cli import lifecycle, serving
+from galera_swarm.sandbox.cli.parser import build_parser
+from galera_swarm.sandbox.nodes.layout import Layout, checkout_layout
 from tests.unit.sandbox_nodes.fakes import FakeDocker
 
 OURS = checkout_layout().sandbox_id
@@ -74,7 +74,7 @@ def serving_elsewhere(tmp_path: Path) -> Iterator[subprocess.Popen[bytes]]:
     (package / "__init__.py").touch()
     (package / "__main__.py").write_text("import sys; print(flush=True); sys.stdin.read()")
     process = subprocess.Popen(
-        [sys.executable, "-m", "sandbox", "serve"],
+        [sys.executable, "-m", "galera_swarm.sandbox", "serve"],
         cwd=tmp_path,
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,

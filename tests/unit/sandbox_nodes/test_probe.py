@@ -4,11 +4,11 @@ from pathlib import Path
 
 import pytest
 
-from sandbox.nodes.errors import HostError
-from sandbox.nodes.guest import GuestProfile
-from sandbox.nodes.host_facts import HostFacts
-from sandbox.nodes.layout import Layout
-from sandbox.nodes.probe import NEEDED_FEATURES, choose_profile, features_of, lacking_features
+from galera_swarm.sandbox.nodes.errors import HostError
+from galera_swarm.sandbox.nodes.guest import GuestProfile
+from galera_swarm.sandbox.nodes.host_facts import HostFacts
+from galera_swarm.sandbox.nodes.layout import Layout
+from galera_swarm.sandbox.nodes.probe import NEEDED_FEATURES, choose_profile, features_of, lacking_features
 from tests.unit.sandbox_nodes.fakes import Answer, FakeDocker
 
 FACTS = HostFacts(engine="24.0.7", cpus=2)

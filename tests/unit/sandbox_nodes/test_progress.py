@@ -6,8 +6,8 @@ import threading
 
 import pytest
 
-from sandbox.nodes import progress
-from sandbox.nodes.progress import Progress
+from galera_swarm.sandbox.nodes import progress
+from galera_swarm.sandbox.nodes.progress import Progress
 
 
 class Captured(io.StringIO):

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from sandbox.nodes.errors import HostError
-from sandbox.nodes.layout import Layout
-from sandbox.nodes.registry import (
+from galera_swarm.sandbox.nodes.errors import HostError
+from galera_swarm.sandbox.nodes.layout import Layout
+from galera_swarm.sandbox.nodes.registry import (
     GZIP_LAYER_TYPE,
     PLAIN_LAYER_TYPE,
     blobs_of,

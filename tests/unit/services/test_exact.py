@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 
 import pytest
 
-from services.agent_common.exact import in_cluster_zone
+from galera_swarm.services.agent_common.exact import in_cluster_zone
 
 REPEATED = "2020-10-25 01:30:00"
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from services.agent_common.masking import presentable
+from galera_swarm.services.agent_common.masking import presentable
 
 
 @pytest.mark.parametrize(

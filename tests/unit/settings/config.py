@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from components.galera.timeouts import galera_environment
-from settings import Problem, Settings, parse
-from settings.model.database import Database
+from galera_swarm.settings import Problem, Settings, parse
+from galera_swarm.settings.model.database import Database
 
 SOUND: Mapping[str, Any] = {
     "cloud": {

@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
+from galera_swarm.settings.model.aerospike import Aerospike
 from providers.patience import DATA_SECONDS
-from settings.model.aerospike import Aerospike
 from tests.unit.settings.config import problems_of, sound, spoil
 
 ON: dict[str, Any] = {"aerospike.enabled": True}

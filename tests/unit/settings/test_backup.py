@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from settings import my_cnf
-from settings.model.backup import Backup
+from galera_swarm.settings import my_cnf
+from galera_swarm.settings.model.backup import Backup
 from tests.unit.settings.config import problems_of, spoil
 
 ON: dict[str, Any] = {

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from settings.backup_scope import outside_backups
-from settings.model import StackConfig
-from settings.validation import validate
+from galera_swarm.settings.backup_scope import outside_backups
+from galera_swarm.settings.model import StackConfig
+from galera_swarm.settings.validation import validate
 
 WITHOUT_DATA = {"loadBalancer", "backup"}
 

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from settings import schema
-from settings.__main__ import main
+from galera_swarm.settings import schema
+from galera_swarm.settings.__main__ import main
 from tests.unit.settings.old_images import STATE
 
 SOUND_FILE = """

@@ -2,7 +2,7 @@
 
 import pytest
 
-from settings import charsets, collations
+from galera_swarm.settings import charsets, collations
 from tests.unit.settings.config import assert_refused, problems_of, sound, spoil
 
 MARIADB_10_11, MARIADB_11_8 = (10, 11, 19), (11, 8, 9)

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from settings.cron import CronError, expanded
+from galera_swarm.settings.cron import CronError, expanded
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from settings.data_changes import losses
+from galera_swarm.settings.data_changes import losses
 from tests.unit.settings.config import sound, spoil
 
 

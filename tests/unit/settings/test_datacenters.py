@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from settings import catalogue
-from settings.datacenters import segments
-from settings.model import StackConfig
+from galera_swarm.settings import catalogue
+from galera_swarm.settings.datacenters import segments
+from galera_swarm.settings.model import StackConfig
 from tests.unit.settings.config import MISSING, NUMBERS, THREE, sound, spoil
 
 

@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from settings import default_tls
-from settings.default_tls import NEW, MemberTls
+from galera_swarm.settings import default_tls
+from galera_swarm.settings.default_tls import NEW, MemberTls
 from tests.unit.components.stacks import BOOTSTRAP, GUARD, SERVICE
 from tests.unit.settings.config import problems_of, sound, spoil
 

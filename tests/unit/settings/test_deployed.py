@@ -7,7 +7,7 @@ import pulumi
 import pytest
 from pulumi.runtime.proto import provider_pb2
 
-from settings import deployed, running
+from galera_swarm.settings import deployed, running
 from tests.unit.components.fake_wire import Secret, encoded
 from tests.unit.settings.old_images import OLD, STATE, service
 

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from components.stack import deploy
+from galera_swarm.settings import Settings, parse, schema
+from galera_swarm.settings.stack_file import read
 from providers.topology import guard
-from settings import Settings, parse, schema
-from settings.stack_file import read
 from tests.e2e.docker_keys import APART, REACHING, merged
 from tests.unit.components.fake_engine import FakeEngine, run
 from tests.unit.settings.keys_outside_swarm import ELSEWHERE

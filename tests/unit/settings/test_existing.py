@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
-from settings.model.existing import ExistingServer
+from galera_swarm.settings.model.existing import ExistingServer
+from galera_swarm.workstation.stack_endpoint import key_files_of, lists_servers
 from tests.unit.settings.config import MISSING, problems_of, sound, spoil
-from tools.stack_endpoint import key_files_of, lists_servers
 
 LISTED = {
     "servers": {

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from services.yaml_limits import MOST_BYTES, MOST_LEVELS, MOST_VALUES
-from settings import stack_file
+from galera_swarm.services.yaml_limits import MOST_BYTES, MOST_LEVELS, MOST_VALUES
+from galera_swarm.settings import stack_file
+from galera_swarm.workstation.errors import ToolError
+from galera_swarm.workstation.stack_endpoint import endpoint_of
 from tests.unit.settings.config import problems_of, spoil
-from tools.errors import ToolError
-from tools.stack_endpoint import endpoint_of
 
 
 def chain(first: str, following: str, length: int) -> str:

@@ -11,7 +11,7 @@ import pulumi
 import pytest
 from pulumi.runtime.config import set_all_config
 
-from settings import load, stack_file
+from galera_swarm.settings import load, stack_file
 from tests.unit.settings.config import MISSING, SOUND, spoil
 from tests.unit.settings.old_images import STATE
 
@@ -20,7 +20,7 @@ DEPLOYED: list[dict[str, Any]] = []
 
 @pytest.fixture(autouse=True)
 def _no_config_left(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    monkeypatch.setattr(sys.modules["settings.load"], "deployed_resources", lambda: DEPLOYED)
+    monkeypatch.setattr(sys.modules["galera_swarm.settings.load"], "deployed_resources", lambda: DEPLOYED)
     for variable in ("SL_USERNAME", "SL_API_KEY", "PULUMI_CONFIG"):
         monkeypatch.delenv(variable, raising=False)
     yield
@@ -109,7 +109,7 @@ def test_warnings_are_logged_and_stop_nothing(tmp_path: Path, monkeypatch: pytes
 
 def test_reading_the_settings_loads_no_client_of_a_cloud() -> None:
     """What `settings` imports is paid for by every preview (the budget is 0.4 s)."""
-    program = "import sys, settings; print(*sys.modules)"
+    program = "import sys, galera_swarm.settings; print(*sys.modules)"
     root = Path(__file__).resolve().parents[3]
     run = subprocess.run(
         [sys.executable, "-c", program], cwd=root, capture_output=True, text=True, check=True
@@ -156,7 +156,7 @@ def test_what_the_stack_runs_is_its_default(
     logged: list[str] = []
     monkeypatch.setattr(pulumi.log, "info", logged.append)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: preview)
-    monkeypatch.setattr(sys.modules["settings.load"], "deployed_resources", lambda: STATE)
+    monkeypatch.setattr(sys.modules["galera_swarm.settings.load"], "deployed_resources", lambda: STATE)
     hand_over(SOUND)
     assert load("dev", root=tmp_path).database.effective_image == "mariadb:10.11"
     assert len(logged) == preview, "logged only in a preview"

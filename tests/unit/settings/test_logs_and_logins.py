@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from settings import my_cnf
+from galera_swarm.settings import my_cnf
 from tests.unit.settings.config import each_refused, problems_of, sound, spoil
 
 PERCONA = {"database.flavor": "percona-xtradb-cluster"}

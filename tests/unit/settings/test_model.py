@@ -7,7 +7,7 @@ import pydantic
 import pytest
 
 from components.ssh_key import key_pair
-from settings import catalogue
+from galera_swarm.settings import catalogue
 from tests.unit.settings.config import SOUND, sound, spoil
 
 #: Equal members on three servers, and one more in a group on a fourth.

@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 from components.galera.turns import turns
-from settings.model import monitoring_place
-from settings.model.monitoring import Monitoring
+from galera_swarm.settings.model import monitoring_place
+from galera_swarm.settings.model.monitoring import Monitoring
 from tests.unit.settings.config import problems_of, sound, spoil
 
 ON: dict[str, Any] = {"monitoring.enabled": True}

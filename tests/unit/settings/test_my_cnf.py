@@ -5,7 +5,7 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from settings import my_cnf
+from galera_swarm.settings import my_cnf
 
 unhurried = hypothesis.settings(deadline=None)
 """The machine may be busy: how long an example takes says nothing."""

@@ -8,9 +8,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import SecretStr
 
-from settings import Settings, catalogue, parse
-from settings.model import StackConfig
-from settings.problems import covers, join, report, show
+from galera_swarm.settings import Settings, catalogue, parse
+from galera_swarm.settings.model import StackConfig
+from galera_swarm.settings.problems import covers, join, report, show
 from tests.unit.settings.config import MISSING, problems_of, sound, spoil
 
 unhurried = hypothesis.settings(deadline=None)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from settings.pasted_text import as_written
+from galera_swarm.settings.pasted_text import as_written
 from tests.unit.settings.config import sound, spoil
 
 _WRITTEN = "[mysqld]\r\nslow_query_log = ON\r\n"

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from settings import grants, site_privileges
+from galera_swarm.settings import grants, site_privileges
 from tests.unit.settings.config import SITE, sound, spoil
 
 GRANT = "database.users[0].grants[0]"

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from settings import stack_file
+from galera_swarm.settings import stack_file
 from tests.production_example import on_existing_servers, on_softlayer, uncommented
 from tests.unit.settings.config import sound, spoil
 

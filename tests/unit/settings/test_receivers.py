@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from components.monitoring.messages import alertmanager
-from settings.model.monitoring import Alerts
+from galera_swarm.settings.model.monitoring import Alerts
 from tests.unit.settings.config import problems_of, spoil
 
 SLACK = "https://hooks.slack.com/services/T0/B0/hush"

@@ -6,10 +6,10 @@ from typing import Any, get_args
 import pytest
 from pydantic.alias_generators import to_snake
 
+from galera_swarm.settings import release_series
+from galera_swarm.settings.model import StackConfig
+from galera_swarm.settings.model.database import Database
 from providers.galera.upgrade_path import LONG_TERM
-from settings import release_series
-from settings.model import StackConfig
-from settings.model.database import Database
 from tests.unit.settings.config import problems_of, spoil
 
 NOW = date(2026, 12, 22)

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from settings import binary_log
+from galera_swarm.settings import binary_log
 from tests.unit.settings.config import MISSING, problems_of, sound, spoil
 
 KEY = "database.replicateFrom"

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from settings import stack_file
+from galera_swarm.settings import stack_file
 from tests.unit.settings.config import MISSING, Refused, each_refused, problems_of, sound, spoil
 
 UUID = "2d8a2a8e-7d0f-4b9a-9b62-0d0a1c8d6f10"

@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from settings import Settings
-from settings.flavors import FLAVORS
+from galera_swarm.settings import Settings
+from galera_swarm.settings.flavors import FLAVORS
 from tests.unit.settings.config import problems_of, sound, spoil
 
 PERCONA: dict[str, Any] = {"database.flavor": "percona-xtradb-cluster"}

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from settings.checks import init_scripts
-from settings.validation import validate
+from galera_swarm.settings.checks import init_scripts
+from galera_swarm.settings.validation import validate
 from tests.unit.settings.config import MISSING, problems_of, spoil
 
 TABLE = b"CREATE TABLE shop.t (a INT);\n"

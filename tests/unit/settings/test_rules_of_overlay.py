@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from components.wordpress import replicas_of
-from settings import stack_file
-from settings.checks.overlay import tenants
+from galera_swarm.settings import stack_file
+from galera_swarm.settings.checks.overlay import tenants
 from tests.unit.settings.config import assert_refused, problems_of, sound, spoil
 
 FULL = stack_file.read(Path(__file__).resolve().parents[3] / "Pulumi.dev-full.yaml")

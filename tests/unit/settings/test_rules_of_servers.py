@@ -5,9 +5,9 @@ from datetime import date
 
 import pytest
 
-from sandbox.api import offers
-from settings import catalogue
-from settings.model.servers import Servers
+from galera_swarm.sandbox.api import offers
+from galera_swarm.settings import catalogue
+from galera_swarm.settings.model.servers import Servers
 from tests.unit.settings.config import MISSING, Refused, each_refused, problems_of, sound, spoil
 
 NOW = date(2026, 12, 22)

@@ -7,7 +7,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
 from components.ssh_key import SshKeyFileError, key_pair
-from settings import Problem
+from galera_swarm.settings import Problem
 from tests.unit.settings.config import problems_of, sound, spoil
 
 RSA = rsa.generate_private_key(public_exponent=65537, key_size=2048)

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from settings import running
+from galera_swarm.settings import running
 from tests.unit.settings.config import MISSING, problems_of, sound, spoil
 from tests.unit.settings.old_images import DIGEST, NAMES, OLD, STATE, pinned, service
 

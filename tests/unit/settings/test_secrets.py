@@ -5,12 +5,12 @@ from typing import Any
 
 import pytest
 
-from settings import Settings, changes, parse, schema
-from settings.checks import Context
-from settings.checks.backup import UNSEEN_PASSWORD
-from settings.checks.cloud import open_secrets
-from settings.problems import join
-from settings.shape import read_shape
+from galera_swarm.settings import Settings, changes, parse, schema
+from galera_swarm.settings.checks import Context
+from galera_swarm.settings.checks.backup import UNSEEN_PASSWORD
+from galera_swarm.settings.checks.cloud import open_secrets
+from galera_swarm.settings.problems import join
+from galera_swarm.settings.shape import read_shape
 from tests.unit.settings.config import spoil
 
 SECRETS = [[0 if step == "[]" else step for step in key.path] for key in schema.all_keys() if key.secret]

@@ -2,9 +2,9 @@
 
 import pytest
 
-from settings import schema
-from settings.model import StackConfig
-from settings.model.service import Service
+from galera_swarm.settings import schema
+from galera_swarm.settings.model import StackConfig
+from galera_swarm.settings.model.service import Service
 
 SERVICES = StackConfig().services
 

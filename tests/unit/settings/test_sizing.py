@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from settings import my_cnf, provider_options, sizing
-from settings.model import StackConfig
+from galera_swarm.settings import my_cnf, provider_options, sizing
+from galera_swarm.settings.model import StackConfig
 from tests.unit.settings.config import problems_of, sound, spoil
 
 _SHOWN = ("BUFFER_POOL_MB", "MAX_CONNECTIONS", "REDO_LOG_MB", "DEFAULT_GCACHE_MB", "APPLIERS")

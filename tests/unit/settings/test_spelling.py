@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from settings.model import StackConfig
+from galera_swarm.settings.model import StackConfig
 from tests.unit.settings.config import problems_of, sound, spoil
 
 PLAIN: list[tuple[str, Any, Any]] = [

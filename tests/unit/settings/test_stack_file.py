@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from settings import engine_yaml, stack_file
+from galera_swarm.settings import engine_yaml, stack_file
 
 TEXT = "config:\n  galera-swarm:servers:\n    count: 3\n    notes: für Łódź\n"
 SECTIONS = {"servers": {"count": 3, "notes": "für Łódź"}}

@@ -4,8 +4,8 @@ import subprocess
 
 import pytest
 
-from services.backup.backup_agent.options import zone_environment
-from settings.model.database import Database
+from galera_swarm.services.backup.backup_agent.options import zone_environment
+from galera_swarm.settings.model.database import Database
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from pathlib import Path
 def main() -> None:
     """Serve Pulumi until it exits."""
     sys.path[0] = str(Path(__file__).resolve().parents[3])
-    from tools.plugins.command.server import serve
+    from galera_swarm.workstation.plugins.command.server import serve
 
     arguments = [argument for argument in sys.argv[1:] if not argument.startswith("-")]
     serve(arguments[0] if arguments else None)

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from components.aerospike.conf import NamespaceConf, NodeConf, aerospike_conf
-from sandbox.images.aerospike.standin.conf import read
+from galera_swarm.sandbox.images.aerospike.standin.conf import read
 from tests.unit.components.fake_engine import FakeEngine, Registration, opened
 from tests.unit.components.stacks import CONFIG, RUNNING, SERVICE, Stacks, text_of, touched
 

@@ -11,9 +11,9 @@ from components.preflight import survey
 from components.preflight.contact import Contact, ContactError
 from components.preflight.facts import Facts
 from components.preflight.finding import Finding
+from galera_swarm.settings import Settings
+from galera_swarm.settings.model.existing import ExistingServer
 from providers.ssh import Completed, Login, Session
-from settings import Settings
-from settings.model.existing import ExistingServer
 
 DOCKER = {
     "ServerVersion": "26.1.5",

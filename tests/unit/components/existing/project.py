@@ -7,7 +7,7 @@ from typing import Any
 import pulumi
 
 from components.stack import deploy
-from settings import load
+from galera_swarm.settings import load
 from tests.unit.components.existing.fake_servers import FakeServers
 from tests.unit.components.fake_engine import FakeEngine, run
 

@@ -15,14 +15,14 @@ import pytest
 from components.preflight.contact import ContactError, Dialer, examine
 from components.preflight.openssh import tried_with_openssh
 from components.preflight.rules import host_keys
-from operations.deploy import ssh_agent
+from galera_swarm.cli.operations.deploy import ssh_agent
+from galera_swarm.settings.model.existing import ExistingServer
+from galera_swarm.workstation.plugins.command import connection
+from galera_swarm.workstation.plugins.command.cancellation import Cancellation
 from providers.ssh import Login, Session, Target, connect
 from providers.ssh.key_server import serve_keys
-from settings.model.existing import ExistingServer
 from tests.e2e.stack import await_condition
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, ed25519_text, key_of, running, written
-from tools.plugins.command import connection
-from tools.plugins.command.cancellation import Cancellation
 
 OTHER_KEY = written(key_of(ed25519_text()))
 

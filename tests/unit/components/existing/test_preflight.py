@@ -7,9 +7,9 @@ import pytest
 
 from components.preflight import Finding, Survey, survey, survey_existing, survey_ordered
 from components.preflight.contact import Contact, Dialer
-from operations.doctor.examination import document, screen
+from galera_swarm.cli.operations.doctor.examination import document, screen
+from galera_swarm.settings.model.existing import ExistingServer
 from providers.ssh import Login
-from settings.model.existing import ExistingServer
 from tests.unit.components.existing.fake_servers import FakeServer, FakeServers, listed, with_docker
 from tests.unit.settings.config import sound, spoil
 

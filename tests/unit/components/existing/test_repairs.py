@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from status.balancers import balancer_services
+from galera_swarm.cli.status.balancers import balancer_services
 from tests.unit.components.existing.fake_servers import listed, with_docker
 from tests.unit.components.existing.project import EXISTING, Project, places
 from tests.unit.components.fake_plan import RefusedError

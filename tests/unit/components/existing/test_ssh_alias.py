@@ -8,9 +8,9 @@ import pytest
 import yaml  # type: ignore[import-untyped]
 
 from components.preflight.contact import ContactError, Dialer
-from settings.checks.existing import _faults
-from settings.model.existing import ExistingServer
-from settings.ssh_alias import alias_advice
+from galera_swarm.settings.checks.existing import _faults
+from galera_swarm.settings.model.existing import ExistingServer
+from galera_swarm.settings.ssh_alias import alias_advice
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, running
 
 CONFIG = """

@@ -86,7 +86,7 @@ def test_the_order_of_the_scripts_makes_no_difference() -> None:
 
 @pytest.mark.parametrize("agent", ["checks", "replication"])
 def test_an_agent_loses_only_its_docstrings_and_keeps_its_line_numbers(agent: str) -> None:
-    paths = list((Path(__file__).parents[4] / "services" / agent).rglob("*.py"))
+    paths = list((Path(__file__).parents[4] / "galera_swarm" / "services" / agent).rglob("*.py"))
     assert paths
     for path in paths:
         source = path.read_text("utf-8")

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from components.galera import member_files
 from components.galera.script_comments import ScriptError, without_comments
 
-SERVICES = Path(__file__).parents[4] / "services"
+SERVICES = Path(__file__).parents[4] / "galera_swarm" / "services"
 SHIPPED = sorted(
     path
     for path in (*(SERVICES / "galera").rglob("*"), *(SERVICES / "backup" / "member").iterdir())

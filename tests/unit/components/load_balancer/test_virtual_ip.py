@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from components.host.virtual_ip import VirtualIpPlan, keepalived_config
+from galera_swarm.settings import Settings, parse
+from galera_swarm.settings.stack_file import read
 from providers.load_balancer.virtual_ip import View, broken, unfit
-from settings import Settings, parse
-from settings.stack_file import read
 from tests.unit.components.stacks import CERTIFICATE, ROOT, SERVICE, Stacks, numbered
 from tests.unit.settings.config import spoil
 

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from galera_swarm.settings import release_series
 from providers.etcd import EtcdError, EtcdReleaseProvider
 from providers.etcd.release_provider import THROUGH
-from settings import release_series
 from tests.unit.providers.etcd.chain import Make
 from tests.unit.providers.etcd.fake_etcd import FakeEtcd
 

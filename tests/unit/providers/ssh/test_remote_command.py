@@ -10,14 +10,14 @@ from pathlib import Path
 
 import pytest
 
+from galera_swarm.settings.stored import script_answer
+from galera_swarm.workstation.environment import engine_environment
 from providers.ssh import Completed, Login, LoginError, Session, Target
 from providers.ssh.docker_transport import greeting_problem
 from providers.ssh.remote_command import SSH_FAILED, command_line, through_openssh
 from providers.swarm.init_provider import SwarmInitProvider
-from settings.stored import script_answer
 from tests.e2e.stack import await_condition
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, written
-from tools.environment import engine_environment
 
 GREETING = "echo Good morning; echo mail >&2; printf 2027; umask 077"
 AWKWARD = "it's \"a\" \\\\ \\' \\n \\x27 $HOME `id` !! %s größer *\n\tnext"

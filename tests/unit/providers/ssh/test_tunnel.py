@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
+from galera_swarm.workstation.plugins.command import connection
+from galera_swarm.workstation.plugins.command.cancellation import Cancellation
 from providers.lock import servers
 from providers.ssh import HostKeyChangedError, Login, Target, UnreachableError, connect, tunnel
 from tests.e2e.stack import await_condition
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, ed25519_text, key_of, running, written
-from tools.plugins.command import connection
-from tools.plugins.command.cancellation import Cancellation
 
 
 @dataclass

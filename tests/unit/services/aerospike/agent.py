@@ -9,7 +9,7 @@ from pathlib import Path
 from types import ModuleType
 
 ROOT = Path(__file__).resolve().parents[4]
-SCRIPT = ROOT / "services" / "aerospike" / "discovery"
+SCRIPT = ROOT / "galera_swarm" / "services" / "aerospike" / "discovery"
 PROTOCOL = ROOT / "providers" / "aerospike" / "info_protocol.py"
 
 

@@ -1,10 +1,10 @@
 """Drives the archivers of a fake cluster, and reads how far the archive reaches."""
 
-from services.backup.backup_agent import health, timeline
-from services.backup.backup_agent.archive import Archiver
-from services.backup.backup_agent.plan import walk
-from services.backup.backup_agent.schedule import Note
-from services.backup.backup_agent.sql import SqlError
+from galera_swarm.services.backup.backup_agent import health, timeline
+from galera_swarm.services.backup.backup_agent.archive import Archiver
+from galera_swarm.services.backup.backup_agent.plan import walk
+from galera_swarm.services.backup.backup_agent.schedule import Note
+from galera_swarm.services.backup.backup_agent.sql import SqlError
 from tests.unit.services.backup.fakes import FakeClock, World
 
 

@@ -13,14 +13,14 @@ from typing import Any, cast
 
 import pytest
 
-from services.agent_common.gtid import Gtid
-from services.backup.backup_agent import system
-from services.backup.backup_agent.agent import Agent
-from services.backup.backup_agent.catalogue import Catalogue, read_catalogue
-from services.backup.backup_agent.config import Config
-from services.backup.backup_agent.notebook import TakenError
-from services.backup.backup_agent.schedule import Note, Notes, Standing
-from services.backup.backup_agent.sql import SqlError
+from galera_swarm.services.agent_common.gtid import Gtid
+from galera_swarm.services.backup.backup_agent import system
+from galera_swarm.services.backup.backup_agent.agent import Agent
+from galera_swarm.services.backup.backup_agent.catalogue import Catalogue, read_catalogue
+from galera_swarm.services.backup.backup_agent.config import Config
+from galera_swarm.services.backup.backup_agent.notebook import TakenError
+from galera_swarm.services.backup.backup_agent.schedule import Note, Notes, Standing
+from galera_swarm.services.backup.backup_agent.sql import SqlError
 from tests.unit.services.backup import made
 
 _TICKS = itertools.count()

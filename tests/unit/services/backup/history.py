@@ -2,12 +2,12 @@
 
 from pathlib import Path
 
-from services.agent_common.gtid import Gtid, without
-from services.backup.backup_agent import archive, binlog, timeline
-from services.backup.backup_agent.catalogue import foreign_tags
-from services.backup.backup_agent.plan import PlanError, Target, plan
-from services.backup.backup_agent.schedule import Note
-from services.backup.backup_agent.selection import Selection
+from galera_swarm.services.agent_common.gtid import Gtid, without
+from galera_swarm.services.backup.backup_agent import archive, binlog, timeline
+from galera_swarm.services.backup.backup_agent.catalogue import foreign_tags
+from galera_swarm.services.backup.backup_agent.plan import PlanError, Target, plan
+from galera_swarm.services.backup.backup_agent.schedule import Note
+from galera_swarm.services.backup.backup_agent.selection import Selection
 from tests.unit.services.backup import made
 from tests.unit.services.backup.fakes import FakeClock, World
 

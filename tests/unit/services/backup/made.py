@@ -6,10 +6,17 @@ from collections.abc import Iterable
 
 from hypothesis import strategies as st
 
-from services.agent_common.events import GTID, QUERY, ROTATE
-from services.agent_common.gtid import Gtid, parse_gtids
-from services.backup.backup_agent import binlog
-from services.backup.backup_agent.catalogue import STREAM, Backup, Catalogue, Keep, Log, read_catalogue
+from galera_swarm.services.agent_common.events import GTID, QUERY, ROTATE
+from galera_swarm.services.agent_common.gtid import Gtid, parse_gtids
+from galera_swarm.services.backup.backup_agent import binlog
+from galera_swarm.services.backup.backup_agent.catalogue import (
+    STREAM,
+    Backup,
+    Catalogue,
+    Keep,
+    Log,
+    read_catalogue,
+)
 
 DAY = 86400
 

@@ -4,10 +4,10 @@ from collections.abc import Callable, Sequence
 
 import pytest
 
-from services.agent_common.gtid import Gtid
-from services.backup.backup_agent import daemon, prover, stream, tables, take, timeline
-from services.backup.backup_agent.agent import Agent
-from services.backup.backup_agent.schedule import Note
+from galera_swarm.services.agent_common.gtid import Gtid
+from galera_swarm.services.backup.backup_agent import daemon, prover, stream, tables, take, timeline
+from galera_swarm.services.backup.backup_agent.agent import Agent
+from galera_swarm.services.backup.backup_agent.schedule import Note
 from tests.unit.services.backup.fakes import FakeClock, World
 
 

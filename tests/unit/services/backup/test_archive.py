@@ -6,13 +6,13 @@ from collections.abc import Iterator
 import pytest
 from hypothesis import given
 
-from services.agent_common.gtid import Gtid
-from services.backup.backup_agent import binlog
-from services.backup.backup_agent.archive import ARCHIVED
-from services.backup.backup_agent.catalogue import Catalogue
-from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.gaps import LogFile, files_after, gaps, log_file
-from services.backup.backup_agent.schedule import Note
+from galera_swarm.services.agent_common.gtid import Gtid
+from galera_swarm.services.backup.backup_agent import binlog
+from galera_swarm.services.backup.backup_agent.archive import ARCHIVED
+from galera_swarm.services.backup.backup_agent.catalogue import Catalogue
+from galera_swarm.services.backup.backup_agent.errors import BackupError
+from galera_swarm.services.backup.backup_agent.gaps import LogFile, files_after, gaps, log_file
+from galera_swarm.services.backup.backup_agent.schedule import Note
 from tests.unit.services.backup import made
 from tests.unit.services.backup.archiving import back_up, reach, rounds
 from tests.unit.services.backup.fakes import FakeClock, World

@@ -6,11 +6,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.agent_common.gtid import Gtid, parse_position, without
-from services.backup.backup_agent import binlog
-from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.plan import Target
-from services.backup.backup_agent.selection import Selection
+from galera_swarm.services.agent_common.gtid import Gtid, parse_position, without
+from galera_swarm.services.backup.backup_agent import binlog
+from galera_swarm.services.backup.backup_agent.errors import BackupError
+from galera_swarm.services.backup.backup_agent.plan import Target
+from galera_swarm.services.backup.backup_agent.selection import Selection
 from tests.unit.services.backup.made import DESCRIPTION, event, log, transaction
 
 LOCAL = 2

@@ -7,12 +7,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from services.agent_common.gtid import Gtid
-from services.backup.backup_agent import daemon, health, tidy
-from services.backup.backup_agent.catalogue import Backup, Catalogue, Keep, Log, rank_tags
-from services.backup.backup_agent.plan import NEWEST, PlanError, Target, plan, plan_lines
-from services.backup.backup_agent.retention import expired
-from services.backup.backup_agent.schedule import Note, Notes, Standing, archivers
+from galera_swarm.services.agent_common.gtid import Gtid
+from galera_swarm.services.backup.backup_agent import daemon, health, tidy
+from galera_swarm.services.backup.backup_agent.catalogue import Backup, Catalogue, Keep, Log, rank_tags
+from galera_swarm.services.backup.backup_agent.plan import NEWEST, PlanError, Target, plan, plan_lines
+from galera_swarm.services.backup.backup_agent.retention import expired
+from galera_swarm.services.backup.backup_agent.schedule import Note, Notes, Standing, archivers
 from tests.unit.services.backup.archiving import rounds
 from tests.unit.services.backup.fakes import FakeClock, World
 from tests.unit.services.backup.made import DAY, KEEPS, catalogue, histories, without

@@ -8,16 +8,16 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from services.agent_common.gtid import Gtid
-from services.backup.backup_agent import health, member_log, peers, take, timeline, windows
-from services.backup.backup_agent.archive import Archiver
-from services.backup.backup_agent.catalogue import Keep, Owner
-from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.owner import ForeignError, require_own, without_other_stacks
-from services.backup.backup_agent.plan import NEWEST, PlanError, Target, plan, plan_lines
-from services.backup.backup_agent.retention import expired
-from services.backup.backup_agent.schedule import Note, Notes, may_retry
-from services.backup.backup_agent.sql import SqlError
+from galera_swarm.services.agent_common.gtid import Gtid
+from galera_swarm.services.backup.backup_agent import health, member_log, peers, take, timeline, windows
+from galera_swarm.services.backup.backup_agent.archive import Archiver
+from galera_swarm.services.backup.backup_agent.catalogue import Keep, Owner
+from galera_swarm.services.backup.backup_agent.errors import BackupError
+from galera_swarm.services.backup.backup_agent.owner import ForeignError, require_own, without_other_stacks
+from galera_swarm.services.backup.backup_agent.plan import NEWEST, PlanError, Target, plan, plan_lines
+from galera_swarm.services.backup.backup_agent.retention import expired
+from galera_swarm.services.backup.backup_agent.schedule import Note, Notes, may_retry
+from galera_swarm.services.backup.backup_agent.sql import SqlError
 from tests.unit.services.backup.archiving import back_up, blocked, rounds, skip, state
 from tests.unit.services.backup.fakes import FakeClock, FakeMember, FakeNotebook, FakeRepository, World
 from tests.unit.services.backup.history import History

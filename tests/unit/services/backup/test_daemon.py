@@ -6,13 +6,13 @@ from unittest.mock import Mock
 
 import pytest
 
-from services.agent_common.gtid import Gtid
-from services.agent_common.waiting import wait_for
-from services.backup.backup_agent import daemon, restore_test, stream, tables, take
-from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.notebook import TakenError, after_restore
-from services.backup.backup_agent.schedule import Note, latest_due, may_retry
-from services.backup.backup_agent.sql import SqlError
+from galera_swarm.services.agent_common.gtid import Gtid
+from galera_swarm.services.agent_common.waiting import wait_for
+from galera_swarm.services.backup.backup_agent import daemon, restore_test, stream, tables, take
+from galera_swarm.services.backup.backup_agent.errors import BackupError
+from galera_swarm.services.backup.backup_agent.notebook import TakenError, after_restore
+from galera_swarm.services.backup.backup_agent.schedule import Note, latest_due, may_retry
+from galera_swarm.services.backup.backup_agent.sql import SqlError
 from tests.unit.services.backup.fakes import FakeClock, World
 from tests.unit.services.backup.scheduling import poll, tested  # noqa: F401 -- an autouse fixture
 

@@ -2,12 +2,12 @@
 
 import pytest
 
-from services.backup.backup_agent import daemon, peers, timeline
-from services.backup.backup_agent.agent import Agent
-from services.backup.backup_agent.archive import Archiver
-from services.backup.backup_agent.catalogue import Marker
-from services.backup.backup_agent.plan import NEWEST, PlanError, plan
-from services.backup.backup_agent.schedule import Note
+from galera_swarm.services.backup.backup_agent import daemon, peers, timeline
+from galera_swarm.services.backup.backup_agent.agent import Agent
+from galera_swarm.services.backup.backup_agent.archive import Archiver
+from galera_swarm.services.backup.backup_agent.catalogue import Marker
+from galera_swarm.services.backup.backup_agent.plan import NEWEST, PlanError, plan
+from galera_swarm.services.backup.backup_agent.schedule import Note
 from tests.unit.services.backup.archiving import back_up, blocked, reach, rounds, skip, state
 from tests.unit.services.backup.fakes import FakeClock, World
 

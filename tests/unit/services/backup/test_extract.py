@@ -6,7 +6,7 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from services.backup.backup_agent import extract
+from galera_swarm.services.backup.backup_agent import extract
 
 
 def test_a_repeated_restore_does_not_vouch_for_the_rows(

@@ -8,7 +8,7 @@ from unittest import mock
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from services.backup.backup_agent import frames
+from galera_swarm.services.backup.backup_agent import frames
 
 MARK = b"<frame>"
 

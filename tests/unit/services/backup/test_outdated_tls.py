@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from services.backup.backup_agent.outdated_tls import OutdatedTls
+from galera_swarm.services.backup.backup_agent.outdated_tls import OutdatedTls
 from tests.e2e.galera_service.authority import Authority
 
 LOGIN = bytes(32) + b"user"

@@ -7,11 +7,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.agent_common.gtid import Gtid
-from services.backup.backup_agent.catalogue import Catalogue, read_catalogue
-from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.plan import PlanError, Target, parse_target, plan, plan_lines
-from services.backup.backup_agent.rebuild import alternative
+from galera_swarm.services.agent_common.gtid import Gtid
+from galera_swarm.services.backup.backup_agent.catalogue import Catalogue, read_catalogue
+from galera_swarm.services.backup.backup_agent.errors import BackupError
+from galera_swarm.services.backup.backup_agent.plan import PlanError, Target, parse_target, plan, plan_lines
+from galera_swarm.services.backup.backup_agent.rebuild import alternative
 from tests.unit.services.backup.made import catalogue, histories, snapshot
 
 #: The logs of two members overlap; then there is a gap; then the cluster was restored, and reuses GTIDs.

@@ -13,9 +13,9 @@ from typing import Any, cast
 
 import pytest
 
-from services.agent_common.gtid import Gtid
-from services.agent_common.waiting import wait_for
-from services.backup.backup_agent import (
+from galera_swarm.services.agent_common.gtid import Gtid
+from galera_swarm.services.agent_common.waiting import wait_for
+from galera_swarm.services.backup.backup_agent import (
     daemon,
     health,
     jobs,
@@ -26,13 +26,13 @@ from services.backup.backup_agent import (
     take,
     tidy,
 )
-from services.backup.backup_agent.agent import Agent
-from services.backup.backup_agent.catalogue import Backup
-from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.repository import Repository
-from services.backup.backup_agent.restic import Restic
-from services.backup.backup_agent.schedule import Note, Notes
-from services.backup.backup_agent.sql import Client, Cluster
+from galera_swarm.services.backup.backup_agent.agent import Agent
+from galera_swarm.services.backup.backup_agent.catalogue import Backup
+from galera_swarm.services.backup.backup_agent.errors import BackupError
+from galera_swarm.services.backup.backup_agent.repository import Repository
+from galera_swarm.services.backup.backup_agent.restic import Restic
+from galera_swarm.services.backup.backup_agent.schedule import Note, Notes
+from galera_swarm.services.backup.backup_agent.sql import Client, Cluster
 from tests.unit.services.backup.fakes import FakeNotebook, config
 from tests.unit.services.backup.made import snapshot
 

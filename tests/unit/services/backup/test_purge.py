@@ -4,9 +4,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from services.backup.backup_agent import daemon, member_log, purge
-from services.backup.backup_agent.archive import Archiver
-from services.backup.backup_agent.schedule import Note
+from galera_swarm.services.backup.backup_agent import daemon, member_log, purge
+from galera_swarm.services.backup.backup_agent.archive import Archiver
+from galera_swarm.services.backup.backup_agent.schedule import Note
 from tests.unit.services.backup.archiving import back_up, reach, rounds
 from tests.unit.services.backup.fakes import FakeClock, World
 

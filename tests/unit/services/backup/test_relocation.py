@@ -4,11 +4,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.agent_common.quoting import identifier
-from services.agent_common.tokens import tokens
-from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.loader import inserts
-from services.backup.backup_agent.relocation import (
+from galera_swarm.services.agent_common.quoting import identifier
+from galera_swarm.services.agent_common.tokens import tokens
+from galera_swarm.services.backup.backup_agent.errors import BackupError
+from galera_swarm.services.backup.backup_agent.loader import inserts
+from galera_swarm.services.backup.backup_agent.relocation import (
     Name,
     OutsideError,
     Scope,

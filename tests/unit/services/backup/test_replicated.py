@@ -7,13 +7,13 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from services.agent_common.gtid import Gtid, parse_gtids
-from services.backup.backup_agent import member_log, role
-from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.options import cluster_domain
-from services.backup.backup_agent.plan import PlanError, Target
-from services.backup.backup_agent.selection import Selection
-from services.backup.backup_agent.sql import SqlError
+from galera_swarm.services.agent_common.gtid import Gtid, parse_gtids
+from galera_swarm.services.backup.backup_agent import member_log, role
+from galera_swarm.services.backup.backup_agent.errors import BackupError
+from galera_swarm.services.backup.backup_agent.options import cluster_domain
+from galera_swarm.services.backup.backup_agent.plan import PlanError, Target
+from galera_swarm.services.backup.backup_agent.selection import Selection
+from galera_swarm.services.backup.backup_agent.sql import SqlError
 from tests.unit.services.backup import made
 from tests.unit.services.backup.fakes import FakeClock, World
 from tests.unit.services.backup.history import LOCAL, History

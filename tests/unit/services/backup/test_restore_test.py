@@ -7,11 +7,16 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from services.backup.backup_agent import restore_test, tables, windows
-from services.backup.backup_agent.catalogue import Catalogue
-from services.backup.backup_agent.errors import BackupError, BrokenError, NoSpaceError, UnreadableError
-from services.backup.backup_agent.plan import Route, Target
-from services.backup.backup_agent.schedule import Notes
+from galera_swarm.services.backup.backup_agent import restore_test, tables, windows
+from galera_swarm.services.backup.backup_agent.catalogue import Catalogue
+from galera_swarm.services.backup.backup_agent.errors import (
+    BackupError,
+    BrokenError,
+    NoSpaceError,
+    UnreadableError,
+)
+from galera_swarm.services.backup.backup_agent.plan import Route, Target
+from galera_swarm.services.backup.backup_agent.schedule import Notes
 from tests.unit.services.backup.fakes import FakeClock
 from tests.unit.services.backup.made import catalogue
 

@@ -3,10 +3,10 @@
 import pytest
 from hypothesis import given
 
-from services.backup.backup_agent import tidy
-from services.backup.backup_agent.catalogue import Catalogue, Keep
-from services.backup.backup_agent.plan import PlanError, Target, plan
-from services.backup.backup_agent.retention import expired
+from galera_swarm.services.backup.backup_agent import tidy
+from galera_swarm.services.backup.backup_agent.catalogue import Catalogue, Keep
+from galera_swarm.services.backup.backup_agent.plan import PlanError, Target, plan
+from galera_swarm.services.backup.backup_agent.retention import expired
 from tests.unit.services.backup.fakes import World
 from tests.unit.services.backup.made import DAY, KEEPS, catalogue, histories, without
 

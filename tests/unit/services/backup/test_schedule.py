@@ -4,8 +4,9 @@ from datetime import UTC, datetime
 
 import pytest
 
-from services.backup.backup_agent import health
-from services.backup.backup_agent.schedule import (
+from galera_swarm.cli.status.backup import read_health
+from galera_swarm.services.backup.backup_agent import health
+from galera_swarm.services.backup.backup_agent.schedule import (
     Note,
     Notes,
     Standing,
@@ -15,8 +16,7 @@ from services.backup.backup_agent.schedule import (
     latest_due,
     may_retry,
 )
-from settings.cron import expanded
-from status.backup import read_health
+from galera_swarm.settings.cron import expanded
 
 DAY = 86400
 

@@ -5,11 +5,11 @@ import zlib
 
 import pytest
 
-from services.agent_common.events import GTID, QUERY, QUERY_COMPRESSED
-from services.agent_common.gtid import Gtid
-from services.backup.backup_agent import binlog
-from services.backup.backup_agent.search import before
-from services.backup.backup_agent.statements import Statement, statements
+from galera_swarm.services.agent_common.events import GTID, QUERY, QUERY_COMPRESSED
+from galera_swarm.services.agent_common.gtid import Gtid
+from galera_swarm.services.backup.backup_agent import binlog
+from galera_swarm.services.backup.backup_agent.search import before
+from galera_swarm.services.backup.backup_agent.statements import Statement, statements
 from tests.unit.services.backup import made
 
 

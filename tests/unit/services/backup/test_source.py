@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from services.backup.backup_agent.agent import connect
-from services.backup.backup_agent.config import Config
-from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.repository import Repository
+from galera_swarm.services.backup.backup_agent.agent import connect
+from galera_swarm.services.backup.backup_agent.config import Config
+from galera_swarm.services.backup.backup_agent.errors import BackupError
+from galera_swarm.services.backup.backup_agent.repository import Repository
 from tests.unit.services.backup.made import snapshot
 
 

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from services.backup.backup_agent import tables
-from services.backup.backup_agent.errors import BrokenError
+from galera_swarm.services.backup.backup_agent import tables
+from galera_swarm.services.backup.backup_agent.errors import BrokenError
 
 
 class FakeMember:

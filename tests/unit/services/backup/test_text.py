@@ -4,9 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.backup.backup_agent.options import buffer_pool_mb, option_file
-from services.backup.backup_agent.sql import read_rows
-from services.backup.backup_agent.tables import damage
+from galera_swarm.services.backup.backup_agent.options import buffer_pool_mb, option_file
+from galera_swarm.services.backup.backup_agent.sql import read_rows
+from galera_swarm.services.backup.backup_agent.tables import damage
 
 
 @pytest.mark.parametrize(

@@ -2,10 +2,10 @@
 
 import pytest
 
-from services.backup.backup_agent import timeline
-from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.schedule import Note, is_backup_due
-from services.backup.backup_agent.sql import SqlError
+from galera_swarm.services.backup.backup_agent import timeline
+from galera_swarm.services.backup.backup_agent.errors import BackupError
+from galera_swarm.services.backup.backup_agent.schedule import Note, is_backup_due
+from galera_swarm.services.backup.backup_agent.sql import SqlError
 from tests.unit.services.backup.fakes import FakeClock, World
 from tests.unit.services.backup.made import catalogue
 

@@ -11,15 +11,15 @@ from unittest.mock import MagicMock, Mock
 
 import pytest
 
-from services.backup.backup_agent import upload_files
-from services.backup.backup_agent.catalogue import Catalogue, Keep, read_catalogue
-from services.backup.backup_agent.config import Config
-from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.health import of_uploads
-from services.backup.backup_agent.retention import expired
-from services.backup.backup_agent.schedule import Note, Notes, Standing
-from services.backup.backup_agent.upload_files import CutOffError, Unpacked, unpack
-from services.backup.backup_agent.uploads import chosen, is_due, restore, take
+from galera_swarm.services.backup.backup_agent import upload_files
+from galera_swarm.services.backup.backup_agent.catalogue import Catalogue, Keep, read_catalogue
+from galera_swarm.services.backup.backup_agent.config import Config
+from galera_swarm.services.backup.backup_agent.errors import BackupError
+from galera_swarm.services.backup.backup_agent.health import of_uploads
+from galera_swarm.services.backup.backup_agent.retention import expired
+from galera_swarm.services.backup.backup_agent.schedule import Note, Notes, Standing
+from galera_swarm.services.backup.backup_agent.upload_files import CutOffError, Unpacked, unpack
+from galera_swarm.services.backup.backup_agent.uploads import chosen, is_due, restore, take
 
 DAY = 86400
 

@@ -11,12 +11,12 @@ from unittest.mock import Mock
 
 import pytest
 
-from services.agent_common.waiting import wait_for
-from services.backup.backup_agent import prover, rebuild, restore
-from services.backup.backup_agent.config import Config
-from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.plan import space_needed, walk
-from services.backup.backup_agent.system import is_locked, locked, note
+from galera_swarm.services.agent_common.waiting import wait_for
+from galera_swarm.services.backup.backup_agent import prover, rebuild, restore
+from galera_swarm.services.backup.backup_agent.config import Config
+from galera_swarm.services.backup.backup_agent.errors import BackupError
+from galera_swarm.services.backup.backup_agent.plan import space_needed, walk
+from galera_swarm.services.backup.backup_agent.system import is_locked, locked, note
 from tests.unit.services.backup.fakes import FakeClock, World
 from tests.unit.services.backup.made import DAY, catalogue
 

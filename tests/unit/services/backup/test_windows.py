@@ -2,11 +2,11 @@
 
 import pytest
 
-from services.backup.backup_agent import windows
-from services.backup.backup_agent.catalogue import Keep
-from services.backup.backup_agent.retention import expired
-from services.backup.backup_agent.throttle import share_of_time
-from services.backup.backup_agent.tidy import next_portion
+from galera_swarm.services.backup.backup_agent import windows
+from galera_swarm.services.backup.backup_agent.catalogue import Keep
+from galera_swarm.services.backup.backup_agent.retention import expired
+from galera_swarm.services.backup.backup_agent.throttle import share_of_time
+from galera_swarm.services.backup.backup_agent.tidy import next_portion
 from tests.unit.services.backup.made import catalogue
 
 STORE = """\

@@ -5,11 +5,11 @@ from unittest.mock import Mock
 
 import pytest
 
-from services.checks.checks_agent import comparer
-from services.checks.checks_agent.barrier import BarrierError
-from services.checks.checks_agent.report import Report, metrics
-from services.checks.checks_agent.samples import Sample
-from status import checks
+from galera_swarm.cli.status import checks
+from galera_swarm.services.checks.checks_agent import comparer
+from galera_swarm.services.checks.checks_agent.barrier import BarrierError
+from galera_swarm.services.checks.checks_agent.report import Report, metrics
+from galera_swarm.services.checks.checks_agent.samples import Sample
 from tests.unit.services.checks.fakes import FakeMember, name
 
 SAMPLES = {member: Sample(name=member, address=member, cluster_size=2) for member in "ab"}

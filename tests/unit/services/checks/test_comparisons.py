@@ -4,8 +4,8 @@ import json
 import time
 import tracemalloc
 
-from services.checks.checks_agent.rows import RowCheck
-from services.checks.checks_agent.schemas import SchemaCheck
+from galera_swarm.services.checks.checks_agent.rows import RowCheck
+from galera_swarm.services.checks.checks_agent.schemas import SchemaCheck
 from tests.unit.services.checks.fakes import FakeMember, name
 
 

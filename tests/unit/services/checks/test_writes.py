@@ -6,9 +6,9 @@ from dataclasses import replace
 import pytest
 from pymysql import OperationalError
 
-from services.checks.checks_agent.report import Blockage, Compared, Report, metrics, parse_report
-from services.checks.checks_agent.samples import Sample, Session
-from services.checks.checks_agent.writes import WriteCheck, causes
+from galera_swarm.services.checks.checks_agent.report import Blockage, Compared, Report, metrics, parse_report
+from galera_swarm.services.checks.checks_agent.samples import Sample, Session
+from galera_swarm.services.checks.checks_agent.writes import WriteCheck, causes
 
 COMMIT = Session(seconds=30, state="Commit", statement="INSERT INTO t VALUES ('secret')")
 LOCKED = replace(COMMIT, waits_for_lock=True)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-SCRIPTS = Path(__file__).resolve().parents[4] / "services" / "consul"
+SCRIPTS = Path(__file__).resolve().parents[4] / "galera_swarm" / "services" / "consul"
 BEFORE = "# written by the cloud\nnameserver 10.0.80.11\nnameserver 10.0.80.12\nsearch example.com\n"
 
 

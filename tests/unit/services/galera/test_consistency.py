@@ -7,7 +7,7 @@ import zlib
 
 import pytest
 
-from client.consistency import Incident, parse_findings
+from galera_swarm.cli.client.consistency import Incident, parse_findings
 from tests.unit.services.galera.shell import Shell
 
 UUID = "c668630b-0123-11f2-be93-c20ffcee26e5"

@@ -4,7 +4,7 @@ import itertools
 
 import pytest
 
-from operations.galera.overrides import SCHEMA_CHANGE_RANKS
+from galera_swarm.cli.operations.galera.overrides import SCHEMA_CHANGE_RANKS
 from tests.unit.services.galera.tables import UUID_A, UUID_B, Answer, Decider
 
 NAMES = ("a", "b", "c")

@@ -110,7 +110,7 @@ def test_a_member_that_runs_no_events_leaves_at_once(shell: Shell) -> None:
 
 def test_both_flavors_have_the_same_functions() -> None:
     """One flavor's file replaces the other's."""
-    root = Path(__file__).parents[4] / "services" / "galera"
+    root = Path(__file__).parents[4] / "galera_swarm" / "services" / "galera"
     names = [
         subprocess.run(
             ["grep", "-oE", r"^(readonly [a-z_]+|[a-z_]+\(\))", root / where / "schedule.sh"],

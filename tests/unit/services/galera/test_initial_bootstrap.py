@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from settings import collations
+from galera_swarm.settings import collations
 from tests.unit.services.galera.shell import Shell
 
 MYSQL = """-- MySQL dump 10.13  Distrib 8.0.36, for Linux (x86_64)

@@ -13,7 +13,7 @@ SHELLCHECK = Path(sys.executable).with_name("shellcheck")
 
 
 def test_an_unassigned_variable_is_reported_in_every_sourced_file(tmp_path: Path) -> None:
-    copy = shutil.copytree(SOURCE, tmp_path / "services/galera")
+    copy = shutil.copytree(SOURCE, tmp_path / "galera_swarm/services/galera")
     shutil.copy(ROOT / ".shellcheckrc", tmp_path)
     # Init scripts source stock.sh, so it is checked on its own.
     scripts = [copy / "entrypoint", *(path for path in copy.rglob("*.sh") if path.name != "stock.sh")]

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from settings import my_cnf, sizing
-from settings.model import StackConfig
+from galera_swarm.settings import my_cnf, sizing
+from galera_swarm.settings.model import StackConfig
 from tests.e2e.docker_keys import REACHING
 from tests.member_scripts import program_dir
 from tests.unit.services.galera.shell import Shell

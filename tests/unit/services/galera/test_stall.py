@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from galera_swarm.services.agent_common.locks import IS_LOCKED
 from providers.galera.reports import parse_report
-from services.agent_common.locks import IS_LOCKED
 from tests.unit.services.galera.balancer import answer
 from tests.unit.services.galera.shell import FakePeers, Shell
 from tests.unit.services.galera.tables import UUID_A

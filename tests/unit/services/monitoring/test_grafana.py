@@ -7,7 +7,7 @@ import pytest
 
 from tests.unit.components.stacks import ROOT
 
-START = ROOT / "services" / "monitoring" / "grafana.sh"
+START = ROOT / "galera_swarm" / "services" / "monitoring" / "grafana.sh"
 
 
 @pytest.fixture

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.agent_common.quoting import identifier
-from services.replication.replication_agent.accounts import as_demoted, divide, select
-from services.replication.replication_agent.accounts_model import (
+from galera_swarm.services.agent_common.quoting import identifier
+from galera_swarm.services.replication.replication_agent.accounts import as_demoted, divide, select
+from galera_swarm.services.replication.replication_agent.accounts_model import (
     DEMOTED,
     READ_ONLY_ADMIN,
     Account,
@@ -17,9 +17,15 @@ from services.replication.replication_agent.accounts_model import (
     mariadb_host,
     translated,
 )
-from services.replication.replication_agent.accounts_reading import Listing, is_system
-from services.replication.replication_agent.errors import ReplicationError
-from services.replication.replication_agent.grants import GLOBAL, Grant, Grants, Target, read_grants
+from galera_swarm.services.replication.replication_agent.accounts_reading import Listing, is_system
+from galera_swarm.services.replication.replication_agent.errors import ReplicationError
+from galera_swarm.services.replication.replication_agent.grants import (
+    GLOBAL,
+    Grant,
+    Grants,
+    Target,
+    read_grants,
+)
 
 NATIVE = ("mysql_native_password", "*HASH")
 APP = Account(user="app", host="%", credentials=Credentials(methods=(NATIVE,)))

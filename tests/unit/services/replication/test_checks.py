@@ -6,15 +6,15 @@ from typing import Any
 
 import pytest
 
-from services.replication.replication_agent.catalog import Name
-from services.replication.replication_agent.checks_catalog import Schema, called
-from services.replication.replication_agent.checks_facts import Cluster, Source
-from services.replication.replication_agent.checks_privileges import missing, to_replicate
-from services.replication.replication_agent.checks_rules import server_findings, unfit_cluster
-from services.replication.replication_agent.checks_schema import FEATURES, schema_findings
-from services.replication.replication_agent.checks_settings import unequal_settings
-from services.replication.replication_agent.checks_statements import Shape
-from services.replication.replication_agent.grants import read_grants
+from galera_swarm.services.replication.replication_agent.catalog import Name
+from galera_swarm.services.replication.replication_agent.checks_catalog import Schema, called
+from galera_swarm.services.replication.replication_agent.checks_facts import Cluster, Source
+from galera_swarm.services.replication.replication_agent.checks_privileges import missing, to_replicate
+from galera_swarm.services.replication.replication_agent.checks_rules import server_findings, unfit_cluster
+from galera_swarm.services.replication.replication_agent.checks_schema import FEATURES, schema_findings
+from galera_swarm.services.replication.replication_agent.checks_settings import unequal_settings
+from galera_swarm.services.replication.replication_agent.checks_statements import Shape
+from galera_swarm.services.replication.replication_agent.grants import read_grants
 from tests.source_grants import grant_statements
 
 SHARED = {"lower_case_table_names": "0", "max_allowed_packet": "16777216"}

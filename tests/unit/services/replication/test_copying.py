@@ -11,14 +11,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.replication.replication_agent.catalog import Column, Name, Table
-from services.replication.replication_agent.copying_rows import batches
-from services.replication.replication_agent.copying_schema import disabled, for_mariadb
-from services.replication.replication_agent.errors import ReplicationError, SqlError
-from services.replication.replication_agent.schema_changes import Statement, changed_before, ddl_in
-from services.replication.replication_agent.server import Server
-from services.replication.replication_agent.snapshot import Coordinates
-from services.replication.replication_agent.wire import fields, raw_rows
+from galera_swarm.services.replication.replication_agent.catalog import Column, Name, Table
+from galera_swarm.services.replication.replication_agent.copying_rows import batches
+from galera_swarm.services.replication.replication_agent.copying_schema import disabled, for_mariadb
+from galera_swarm.services.replication.replication_agent.errors import ReplicationError, SqlError
+from galera_swarm.services.replication.replication_agent.schema_changes import (
+    Statement,
+    changed_before,
+    ddl_in,
+)
+from galera_swarm.services.replication.replication_agent.server import Server
+from galera_swarm.services.replication.replication_agent.snapshot import Coordinates
+from galera_swarm.services.replication.replication_agent.wire import fields, raw_rows
 
 FULL = 0xFFFFFF
 END = b"\xfe\0\0\0\0"

@@ -6,8 +6,8 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from services.replication.replication_agent import cutover
-from services.replication.replication_agent.errors import ReplicationError
+from galera_swarm.services.replication.replication_agent import cutover
+from galera_swarm.services.replication.replication_agent.errors import ReplicationError
 
 
 @pytest.mark.parametrize(

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.replication.replication_agent.catalog import Name
-from services.replication.replication_agent.errors import StopError
-from services.replication.replication_agent.exactness import Scope, judge
+from galera_swarm.services.replication.replication_agent.catalog import Name
+from galera_swarm.services.replication.replication_agent.errors import StopError
+from galera_swarm.services.replication.replication_agent.exactness import Scope, judge
 
 SHOP = Scope(["shop", "blog"])
 ROWS, OUTSIDE, ENGINE, OWN = "instead of its rows", "not replicated", "the engine", "its own values"

@@ -2,9 +2,13 @@
 
 import pytest
 
-from services.replication.replication_agent.gtids import as_logged_by_member, has_reached, resume_gtids
-from services.replication.replication_agent.replica import filters
-from services.replication.replication_agent.report import LagTrend
+from galera_swarm.services.replication.replication_agent.gtids import (
+    as_logged_by_member,
+    has_reached,
+    resume_gtids,
+)
+from galera_swarm.services.replication.replication_agent.replica import filters
+from galera_swarm.services.replication.replication_agent.report import LagTrend
 
 NOTHING = {"checkpoint": "0-1-10", "logged": "", "recorded": "", "stale": "", "own": [8, 9]}
 

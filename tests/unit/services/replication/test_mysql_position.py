@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.replication.replication_agent.errors import ReplicationError
-from services.replication.replication_agent.mysql_position import (
+from galera_swarm.services.replication.replication_agent.errors import ReplicationError
+from galera_swarm.services.replication.replication_agent.mysql_position import (
     Change,
     Event,
     changes,
@@ -15,8 +15,8 @@ from services.replication.replication_agent.mysql_position import (
     match,
     replicated,
 )
-from services.replication.replication_agent.position import Position
-from services.replication.replication_agent.statements import is_administration
+from galera_swarm.services.replication.replication_agent.position import Position
+from galera_swarm.services.replication.replication_agent.statements import is_administration
 
 START = Position(file="log.1", offset=0)
 #: Kind and table of each row event, or a statement.

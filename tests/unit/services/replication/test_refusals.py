@@ -7,12 +7,12 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from services.replication.replication_agent import commands, copying_schema, last_copy, outcome
-from services.replication.replication_agent.catalog import Item, Name
-from services.replication.replication_agent.errors import ReplicationError
-from services.replication.replication_agent.fence import plan_fence
-from services.replication.replication_agent.state import READ_ONLY, STATE
-from services.replication.replication_agent.zones import Zones
+from galera_swarm.services.replication.replication_agent import commands, copying_schema, last_copy, outcome
+from galera_swarm.services.replication.replication_agent.catalog import Item, Name
+from galera_swarm.services.replication.replication_agent.errors import ReplicationError
+from galera_swarm.services.replication.replication_agent.fence import plan_fence
+from galera_swarm.services.replication.replication_agent.state import READ_ONLY, STATE
+from galera_swarm.services.replication.replication_agent.zones import Zones
 
 
 def fake_server(

@@ -5,9 +5,9 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from services.replication.replication_agent import commands
-from services.replication.replication_agent.errors import ReplicationError
-from services.replication.replication_agent.stored import decode, remedy
+from galera_swarm.services.replication.replication_agent import commands
+from galera_swarm.services.replication.replication_agent.errors import ReplicationError
+from galera_swarm.services.replication.replication_agent.stored import decode, remedy
 
 
 def test_single_tables_are_refused_whatever_the_message_says(monkeypatch: pytest.MonkeyPatch) -> None:

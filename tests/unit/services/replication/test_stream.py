@@ -8,12 +8,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.replication.replication_agent.errors import StopError
-from services.replication.replication_agent.exactness import Scope, judge
-from services.replication.replication_agent.relay import pass_events
-from services.replication.replication_agent.schema_changes import ddl_in
-from services.replication.replication_agent.snapshot import Coordinates
-from services.replication.replication_agent.stream import (
+from galera_swarm.services.replication.replication_agent.errors import StopError
+from galera_swarm.services.replication.replication_agent.exactness import Scope, judge
+from galera_swarm.services.replication.replication_agent.relay import pass_events
+from galera_swarm.services.replication.replication_agent.schema_changes import ddl_in
+from galera_swarm.services.replication.replication_agent.snapshot import Coordinates
+from galera_swarm.services.replication.replication_agent.stream import (
     GTID,
     HEARTBEAT,
     QUERY,
@@ -21,7 +21,7 @@ from services.replication.replication_agent.stream import (
     Query,
     Rewriter,
 )
-from services.replication.replication_agent.zones import Zones
+from galera_swarm.services.replication.replication_agent.zones import Zones
 
 ROWS, XID = 23, 16
 

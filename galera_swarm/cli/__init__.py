@@ -1,0 +1,1 @@
+"""What the commands need beyond the Pulumi program: `commands`, `operations` and `status`, and `client`."""

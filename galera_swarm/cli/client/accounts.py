@@ -1,0 +1,201 @@
+"""Reads the accounts that a stack needs on each MariaDB member, and reports what is wrong with them.
+
+`status` reports the faults, and operations/repair repairs them. accounts.sh runs the SQL in the container.
+"""
+
+import re
+import shlex
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import NamedTuple
+
+from galera_swarm.cli.client import variables
+from galera_swarm.cli.client.hosts import Host
+from galera_swarm.cli.client.members import QUERY_SECONDS, Answer, failure_of, in_member
+from galera_swarm.services.agent_common.login import AGENT_USER
+from providers.galera.accounts import POLICIES
+from providers.galera.grants import Grants, is_demoted, shown
+from providers.galera.user_provider import MONITORING_USER
+from providers.ssh import Completed, Session
+
+#: The errors that a repair of the account can cure. `up` must not reset accounts because a server is full.
+_ACCOUNT_FAULT = re.compile(r"ERROR (1045|1130|1203|1226|1698|1820|1862|3118|3955|4150|4151) .*")
+#: Selects rows of kind, name and value. An account's value is its fault, "permanent" (never expires) or "".
+_READ = """
+SELECT 'account', CONCAT(User, '@', Host), CASE
+    WHEN JSON_EXTRACT(Priv, '$.account_locked') LIKE 'true' THEN 'is locked'
+    WHEN JSON_VALUE(Priv, '$.password_last_changed') = 0 THEN 'has an expired password'
+    WHEN JSON_VALUE(Priv, '$.password_lifetime') = 0 THEN 'permanent'
+    WHEN UNIX_TIMESTAMP() - JSON_VALUE(Priv, '$.password_last_changed') >= 86400 * COALESCE(
+        NULLIF(JSON_VALUE(Priv, '$.password_lifetime'), -1), NULLIF(@@default_password_lifetime, 0))
+        THEN 'has an expired password'
+    WHEN JSON_VALUE(Priv, '$.password_lifetime') > 0 OR @@default_password_lifetime
+        THEN 'has a password that expires' ELSE '' END FROM mysql.global_priv;
+SELECT 'database', IF(@@lower_case_table_names, LOWER(schema_name), schema_name), @@lower_case_table_names
+    FROM information_schema.schemata;
+SELECT 'privilege', privilege_type, '' FROM information_schema.user_privileges
+    WHERE grantee = "'root'@'localhost'";
+"""
+#: Selects a row with an account's number, then its grants. It takes the name in hex, the number and the name.
+_GRANTS = """IF EXISTS (SELECT 1 FROM information_schema.user_privileges
+    WHERE REPLACE(grantee, "'", '') = BINARY x'{}')
+    THEN SELECT 'grants', {}, ''; SHOW GRANTS FOR {}; END IF //
+"""
+
+
+class Account(NamedTuple):
+    """An account that the stack needs.
+
+    name: USER@HOST. secret: "root" or "monitor", the password that it logs in with; empty if it is not tried.
+    """
+
+    name: str
+    needed_by: str
+    secret: str
+    grants: Grants
+
+
+_ALL = {"*.*": frozenset({"ALL PRIVILEGES", "GRANT OPTION"})}
+_SST = ("RELOAD", "PROCESS", "LOCK TABLES", "BINLOG MONITOR", "REPLICATION SLAVE ADMIN", "CONNECTION ADMIN")
+#: As account_statements in services/galera/server/flavor.sh creates them.
+OWN = (
+    Account("root@localhost", "upgrades, events and `galera-swarm sql`", "root", _ALL),
+    Account("root@%", "`up` and other commands", "root", _ALL),
+    Account("galera_swarm_monitor@localhost", "health checks", "monitor", {}),
+    Account("galera_swarm_monitor@127.0.0.1", "health checks", "monitor", {}),
+    Account(
+        "mysql@localhost",
+        "SST and graceful restarts",
+        "monitor",
+        {"*.*": frozenset(_SST), "`mysql`.*": frozenset({"CREATE TEMPORARY TABLES"})},
+    ),
+)
+_AGENT = Account(f"{AGENT_USER}@%", "backups, replication and the checks", "root", _ALL)
+_MONITORING = Account(f"{MONITORING_USER}@%", "metrics", "", {})
+
+
+@dataclass(frozen=True, kw_only=True)
+class Inventory:
+    """The accounts of one member. failure: why they could not be read; only `refusals` is known then.
+
+    accounts: the state of each, as _READ names it. refusals: the SQL error for each login that was refused.
+    grants: each account's lines of SHOW GRANTS. databases: each name, with lower_case_table_names as value.
+    policies: password plugins that refuse the hashes with which `up` sets passwords.
+    all_privileges: the global privileges of root@localhost. declared: the accounts that Pulumi manages.
+    """
+
+    accounts: Mapping[str, str] = field(default_factory=dict)
+    refusals: Mapping[str, str] = field(default_factory=dict)
+    grants: Mapping[str, list[str]] = field(default_factory=dict)
+    databases: Mapping[str, str] = field(default_factory=dict)
+    policies: tuple[str, ...] = ()
+    all_privileges: frozenset[str] = frozenset()
+    failure: str = ""
+    declared: tuple[str, ...] = ()
+    changed_variables: tuple[variables.Changed, ...] = ()
+
+    @property
+    def own(self) -> tuple[Account, ...]:
+        """Return the stack's own accounts. Older stacks lack the agents' account.
+
+        The monitoring account is included only if it exists, because only Pulumi can create it.
+        """
+        has_agent = _AGENT.name in (*self.accounts, *self.declared)
+        return (*OWN, *[_AGENT] * has_agent, *[_MONITORING] * (_MONITORING.name in self.accounts))
+
+    def has_database(self, name: str) -> bool:
+        """Return whether a database of that name exists.
+
+        With lower_case_table_names, the case does not matter.
+        """
+        return name in self.databases or self.databases.get(name.lower(), "0") != "0"
+
+    def lacks(self, name: str, wanted: Grants) -> str:
+        """Return what the account lacks; empty if it exists with at least these privileges."""
+        if name not in self.accounts:
+            return "is missing"
+        lines = self.grants.get(name, [])
+        has, parts = shown(lines), []
+        if is_demoted(lines):  # its other privileges are then spelled out
+            has["*.*"] = has.get("*.*", frozenset()) | {"READ_ONLY ADMIN"}
+            if has["*.*"] >= self.all_privileges:
+                has["*.*"] |= {"ALL PRIVILEGES"}
+        for on, privileges in wanted.items():
+            held = has.get(on) or has.get(on.lower(), frozenset())  # lower_case_table_names
+            needed = privileges & {"GRANT OPTION"} if "ALL PRIVILEGES" in held else privileges
+            if (
+                lacking := {privilege.replace("REPLICATION CLIENT", "BINLOG MONITOR") for privilege in needed}
+                - held
+            ):
+                parts.append(f"{', '.join(sorted(lacking))} on {on}")
+        return f"lacks {' and '.join(parts)}" if parts else ""
+
+    def faults(self) -> Iterator[tuple[Account, str]]:
+        """Yield our own accounts that do not work, or will stop working."""
+        for account in self.own:
+            state = self.accounts.get(account.name, "").removeprefix("permanent")
+            wrong = "" if self.failure else state or self.lacks(account.name, account.grants)
+            if error := self.refusals.get(account.name):
+                yield account, f"{wrong or 'cannot log in'} ({error})"
+            elif wrong:
+                yield account, wrong
+
+
+def has_inventory(answer: Answer) -> bool:
+    """Return whether the member is a MariaDB server in the cluster, or has refused our login."""
+    is_refused = _ACCOUNT_FAULT.search(answer.facts.get("mute", ""))
+    return bool(is_refused) or (answer.serves and "MariaDB" in answer.facts.get("version", ""))
+
+
+def literal(name: str) -> str:
+    """Return USER@HOST for SQL."""
+    return "@".join("`" + part.replace("`", "``") + "`" for part in name.rsplit("@", 1))
+
+
+def administer(session: Session | Host, service: str, statements: str, *, before: str = "") -> Completed:
+    """Run SQL as root or the agents' account, without replicating it. Raises SshError.
+
+    before: shell commands to run first, which may call the functions of accounts.sh.
+    """
+    local = """SET NAMES utf8mb4; SET wsrep_sync_wait = 0; SET wsrep_on = OFF, sql_log_bin = OFF,
+        slow_query_log = OFF, sql_mode = '', sql_quote_show_create = ON, sql_select_limit = 1000000000;"""
+    functions = Path(__file__).with_suffix(".sh").read_text()
+    script = f"{functions}{before}\nadminister {shlex.quote(local + statements)}\n"
+    return in_member(session, service, script, seconds=QUERY_SECONDS)
+
+
+def take_inventory(session: Session | Host, service: str, users: Collection[str] = ()) -> Inventory:
+    """Read the member's accounts and databases. `users` are the declared accounts, whose grants are read too.
+
+    Raises SshError.
+    """
+    own = (*OWN, _AGENT)
+    names = [*dict.fromkeys([*(account.name for account in own), *users])]
+    grants = "".join(_GRANTS.format(name.encode().hex(), n, literal(name)) for n, name in enumerate(names))
+    logins = "; ".join(f"try_login {account.name.replace('@', ' ')} {account.secret}" for account in own)
+    statements = f"{_READ}{variables.READ}{POLICIES};\nDELIMITER //\n{grants}"
+    done = administer(session, service, statements, before=f"{logins}; {variables.OPTIONS}")
+    found: dict[str, dict[str, str]] = defaultdict(dict)
+    granted: dict[str, list[str]] = defaultdict(list)
+    account = ""
+    for line in done.stdout.split("\n"):
+        match line.split("\t"):
+            case ["grants", number, _] if number.isdigit():
+                account = names[int(number)]
+            case [kind, name, value]:
+                found[kind][name] = value
+            case _:
+                granted[account].append(line)
+    return Inventory(
+        accounts=found["account"],
+        refusals={name: error for name, error in found["login"].items() if _ACCOUNT_FAULT.match(error)},
+        grants=granted,
+        all_privileges=frozenset(found["privilege"]),
+        declared=tuple(users),
+        databases=found["database"],
+        policies=tuple(found["policy"]),
+        changed_variables=variables.changed_variables(found["variable"], found["option"]),
+        failure=failure_of(done).partition("\n")[0],
+    )

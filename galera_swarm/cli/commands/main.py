@@ -1,0 +1,109 @@
+"""Runs one `galera-swarm` command in the project's environment, and turns errors into exit codes."""
+
+import atexit
+import gc
+import os
+import sys
+from argparse import Namespace
+from collections.abc import Sequence
+from contextlib import AbstractContextManager, nullcontext
+
+from galera_swarm.cli.commands.command import Command
+from galera_swarm.cli.commands.tree import COMMANDS, overview, parse
+from galera_swarm.workstation.errors import PartlyDoneError, explained
+from galera_swarm.workstation.proxies import proxy_variables
+from galera_swarm.workstation.terminal.streams import is_write_failure, print_error, run_with_streams
+
+FAILED, PARTLY_DONE, INTERRUPTED = 1, 5, 130
+#: The hidden command with which the installed `galera-swarm` completes a command line.
+COMPLETE = "complete-words"
+#: The hidden command with which the Makefile has its command line checked.
+CHECK_MAKE = "check-make"
+#: The commands that also update the Python packages. The others must work without PyPI.
+_UPDATING = frozenset({"up", "preview", "refresh", "sandbox"})
+#: The commands that run under the stack's lock. `up`, `refresh`, `down` and `patch` take it themselves.
+LOCKING = frozenset(
+    {"restore", "cutover", "recopy", "rotate-key", "rotate-authority", "etcd-restore", "etcd-defrag"}
+    | {"promote", "discard", "force-bootstrap", "resync", "acknowledge", "drill", "rejoin"}
+)
+
+
+def main(words: Sequence[str], *, enter: bool = True) -> int:
+    """Run a command line; returns the exit status. Without `enter` it runs in the caller's environment."""
+    return run_with_streams("galera-swarm", lambda: _run(words, enter=enter))
+
+
+def _run(words: Sequence[str], *, enter: bool) -> int:
+    if not words or words[0] in ("-h", "--help", "help"):
+        print(overview())
+        return 0
+    if words[0] == COMPLETE:
+        print("\n".join(_completions(words[1:])))
+        return 0
+    gc.set_threshold(50_000)  # imports create many objects and little garbage
+    atexit.register(gc.freeze)  # skips the collection at exit, 0.2 s after `status`
+    os.environ.update(proxy_variables(os.environ))
+    who = "galera-swarm"
+    try:
+        if words[0] == CHECK_MAKE:
+            from galera_swarm.cli.commands.make import check
+
+            check(words[1], *(names.split() for names in words[2:]))
+            return 0
+        command, options = parse(words)
+        who = f"galera-swarm {command.name}"
+        if enter and command.name != "setup":
+            _enter(command, options.stack)
+        if not command.uses_ssh:
+            return command.run(options) or 0
+        from galera_swarm.cli.operations.deploy.ssh_agent import unlocked_keys
+
+        with unlocked_keys(options.stack), _lock(command, options):
+            return command.run(options) or 0
+    except KeyboardInterrupt:
+        print_error(f"\n{who}: interrupted; run it again to continue")
+        return INTERRUPTED
+    except Exception as exc:  # no command ends in a traceback
+        if is_write_failure(exc):
+            raise
+        print_error(f"{who}: {explained(exc)}")
+        for note in getattr(exc, "__notes__", ()):
+            print(note, file=sys.stderr)
+        return PARTLY_DONE if isinstance(exc, PartlyDoneError) else FAILED
+
+
+def _enter(command: Command, stack: str) -> None:
+    """Continue in the project's Python, and in the stack's environment if the command needs it."""
+    from galera_swarm.workstation.install.python_packages import install_and_enter
+
+    install_and_enter(update=command.name in _UPDATING)
+    if command.in_project:
+        from galera_swarm.cli.operations.deploy.engine_run import EngineStack
+
+        os.environ.update(EngineStack.open(stack).environment)
+
+
+def _lock(command: Command, options: Namespace) -> AbstractContextManager[object]:
+    overwrites_nothing = command.name == "restore" and options.into is not None
+    if command.name not in LOCKING or overwrites_nothing:
+        return nullcontext()
+    from galera_swarm.cli.operations.deploy.engine_run import EngineStack
+    from galera_swarm.cli.operations.lifecycle.exclusive import locked
+
+    return locked(EngineStack.open(options.stack), command.name)
+
+
+def _completions(before: Sequence[str]) -> list[str]:
+    """Return what may follow these words, each with its description after a tab."""
+    if not before:
+        return [f"{command.name}\t{command.summary}" for command in COMMANDS.values()]
+    options = COMMANDS[before[0]].options if before[0] in COMMANDS else ()
+    flags = [
+        f"{option.names[-1]}\t{option.settings['help']}"
+        for option in options
+        if option.names[-1].startswith("--")
+    ]
+    choices = [
+        choice for option in options for choice in option.settings.get("choices", ()) if len(before) == 1
+    ]
+    return [*choices, *flags, "--stack\tthe stack"] if before[0] in COMMANDS else []

@@ -1,0 +1,130 @@
+"""The copy of Pulumi's state that `up` stores on each server, and from which `recover-state` restores.
+
+A server has three files: `copy`, the encrypted bundle; `key`, which decrypts it; and `version`, in plain
+text, from which a workstation sees whether its own state is outdated.
+"""
+
+import gzip
+import json
+import re
+from dataclasses import asdict, dataclass, field, fields
+from typing import Any
+
+import yaml  # type: ignore[import-untyped]
+from cryptography.fernet import Fernet, InvalidToken
+
+from galera_swarm.cli.operations.deploy.lineage import Version, parse_version
+from galera_swarm.cli.operations.errors import OperationError
+from galera_swarm.settings import engine_yaml
+from providers.lock.server_lock import COPY_DIRECTORY
+from providers.ssh import Session
+
+#: `cloud.apiKey` in a stack file. It opens the whole account, so it stays off the servers.
+API_KEY = re.compile(r"""(?<=apiKey:)(?:\s|#.*\n)*(?:\{[^}]*\}|secure:\s*\S+)|(?<=apiKey":)\s*\{[^}]*\}""")
+NO_API_KEY = ' ""'
+
+
+@dataclass(frozen=True, kw_only=True)
+class Bundle:
+    """Everything that a new workstation needs.
+
+    state: the output of `pulumi stack export`. encryption: the stack file's lines about its secrets provider.
+    passphrase: empty with another secrets provider. ssh_key: the stack's own; empty on existing servers.
+    """
+
+    project: str
+    stack: str
+    version: Version
+    state: dict[str, Any] = field(repr=False)
+    stack_file: str = field(repr=False)
+    encryption: str
+    passphrase: str = field(repr=False)
+    ssh_key: str = field(repr=False)
+
+    @property
+    def text(self) -> str:
+        """Return the bundle as plain text. In the backup repository, restic encrypts it."""
+        return json.dumps({**asdict(self), "version": self.version.text})
+
+
+def without_api_key(stack_file: str) -> str:
+    """Return the stack file without an encrypted `cloud.apiKey`. Raises OperationError if it remains."""
+    text = API_KEY.sub(NO_API_KEY, stack_file)
+    try:
+        sections = engine_yaml.load(text)["config"].values()
+        remains = any(
+            isinstance(section, dict) and isinstance(section.get("apiKey"), dict) for section in sections
+        )
+    except (yaml.YAMLError, AttributeError, KeyError, TypeError):
+        remains = text != stack_file
+    if remains:
+        message = (
+            "cloud.apiKey cannot be left out of the copy as it is written; write it as"
+            " `apiKey: {secure: …}` on one line, or set SL_API_KEY instead"
+        )
+        raise OperationError(message)
+    return text
+
+
+def parse_bundle(text: str | bytes) -> Bundle:
+    """Parse the result of `Bundle.text`. Raises OperationError."""
+    try:
+        found = json.loads(text)
+        if version := parse_version(found["version"]):
+            return Bundle(
+                **{field.name: found[field.name] for field in fields(Bundle)} | {"version": version}
+            )
+    except (ValueError, KeyError, TypeError):
+        pass
+    message = "it is not a complete copy of a state"
+    raise OperationError(message)
+
+
+def read_version(server: Session) -> Version | None:
+    """Return the version of the server's copy. Raises SshError."""
+    return parse_version(_read(server, "version"))
+
+
+def read_bundle(server: Session) -> Bundle:
+    """Read a server's copy of the state.
+
+    Raises SshError, and OperationError if the copy is missing or damaged.
+    """
+    key, sealed = _read(server, "key"), _read(server, "copy")
+    if not sealed:
+        message = "it has no copy of a state; `galera-swarm up` of this release or a later one stores it"
+        raise OperationError(message)
+    try:
+        return parse_bundle(gzip.decompress(Fernet(key).decrypt(sealed)))
+    except (InvalidToken, ValueError) as exc:
+        message = "its copy of the state is damaged"
+        raise OperationError(message) from exc
+
+
+def write_bundle(server: Session, bundle: Bundle) -> None:
+    """Replace the server's copy. Raises SshError."""
+    key = _read(server, "key")
+    if not re.fullmatch(r"[\w-]{43}=", key):
+        _write(server, "key", key := Fernet.generate_key().decode())
+    _write(server, "copy", Fernet(key).encrypt(gzip.compress(bundle.text.encode(), 6)).decode())
+    write_version(server, bundle.version)
+
+
+def write_version(server: Session, version: Version) -> None:
+    """Replace only the server's `version` file. Raises SshError."""
+    _write(server, "version", version.text)
+
+
+def _read(server: Session, name: str) -> str:
+    file = f"{COPY_DIRECTORY}/{name}"
+    return server.must(f"[ ! -e {file} ] || cat {file}", doing="reading the state's copy").strip()
+
+
+def _write(server: Session, name: str, text: str) -> None:
+    """Write atomically. Fails without the parent directory: the server is not prepared, or was released."""
+    file = f"{COPY_DIRECTORY}/{name}"
+    script = (
+        f"set -e; umask 077; [ -d {COPY_DIRECTORY} ] || mkdir {COPY_DIRECTORY}; cat >{file}.new;"
+        f" [ $(wc -c <{file}.new) -eq {len(text.encode())} ]; sync {file}.new; mv {file}.new {file}"
+    )
+    server.must(script, doing="writing the state's copy", stdin=text)

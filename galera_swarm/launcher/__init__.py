@@ -1,0 +1,1 @@
+"""The installed `galera-swarm`: creates and updates projects, and starts the version that a project has."""

@@ -1,0 +1,72 @@
+"""The configuration check for required keys.
+
+The model gives them an empty default and the mark `required`, so that the other checks can still run.
+"""
+
+from collections.abc import Iterator, Mapping
+
+from pydantic import SecretStr
+
+from galera_swarm.settings import schema
+from galera_swarm.settings.checks.check import Check, Context
+from galera_swarm.settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
+from galera_swarm.settings.model.section import Section
+from galera_swarm.settings.problems import Problem, join
+
+_HINTS = {
+    "cloud.endpoint": "the URL of the SoftLayer API, such as https://api.softlayer.com/xmlrpc/v3.1",
+    "cloud.username": f"the API user; set it here or as {USERNAME_VARIABLE} in the environment",
+    "cloud.apiKey": (
+        f"the API key; run `galera-swarm config set cloud.apiKey --secret`, or set {API_KEY_VARIABLE} in the"
+        " environment"
+    ),
+    "servers.domain": "the domain of the servers' names, such as db.example.com",
+    "database.replicateFrom.host": "the address at which the servers reach the source",
+    "database.replicateFrom.user": "an account on the source (docs/reference/replication-sources.md)",
+    "database.replicateFrom.password": "set it with `galera-swarm config set KEY --secret`",
+    "on": "what the privileges are for, such as shop.*",
+    "name": "a name",
+    "port": "a port number, such as 443",
+    "host": "the IP address or DNS name at which SSH answers",
+}
+
+
+def missing_keys(context: Context) -> Iterator[Problem]:
+    """Report required keys that are missing or empty. Existing servers need no cloud and no domain."""
+    if not context.listed:
+        yield from _missing(context.config, ())
+        return
+    servers = context.config.servers.model_copy(update={"existing": tuple(context.listed)})
+    for problem in _missing(context.config.model_copy(update={"servers": servers}), ()):
+        if problem.key != "servers.domain" and not problem.key.startswith("cloud."):
+            yield problem
+
+
+def _missing(section: Section, path: tuple[str | int, ...]) -> Iterator[Problem]:
+    for alias, field in schema.fields_of(type(section)).items():
+        name = next(name for name, info in type(section).model_fields.items() if info is field)
+        value = getattr(section, name)
+        here = (*path, alias)
+        extra = field.json_schema_extra
+        if isinstance(extra, dict) and extra.get("required") and not _text(value):
+            hint = _HINTS.get(join(here), _HINTS.get(alias, "a value"))
+            yield Problem(key=join(here), text=f"is required: {hint}")
+        for step, item in _items(value):
+            yield from _missing(item, (*here, *step))
+
+
+def _text(value: object) -> str:
+    return value.get_secret_value() if isinstance(value, SecretStr) else str(value or "")
+
+
+def _items(value: object) -> Iterator[tuple[tuple[str | int, ...], Section]]:
+    """Yield the sections within a field's value, each with its path below the field."""
+    if isinstance(value, Section):
+        yield (), value
+    elif isinstance(value, tuple):
+        yield from (((index,), item) for index, item in enumerate(value) if isinstance(item, Section))
+    elif isinstance(value, Mapping):
+        yield from (((str(name),), item) for name, item in value.items() if isinstance(item, Section))
+
+
+CHECKS = (Check(reads=(), find=missing_keys),)

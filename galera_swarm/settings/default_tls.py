@@ -1,0 +1,136 @@
+"""Chooses the defaults of `database.tls`: the modes that the members already run, or those for a new stack.
+
+As with images (`settings/running.py`), a stack without TLS keeps running without it: the first member to
+restart with TLS could not reach the others. `settings.parse` calls `settled`. Each of the two modes, for
+`clients` and for traffic between `members`, is none, optional or required.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final
+
+from galera_swarm.settings import my_cnf
+from galera_swarm.settings.model import StackConfig
+from galera_swarm.settings.model.database import DatabaseTls
+
+_SERVICE: Final = "docker:index/service:Service"
+_BOOTSTRAP: Final = "pulumi-python:dynamic/galera:ClusterBirth"
+_DEMAND: Final = "pulumi-python:dynamic/galera:TlsDemand"
+_GUARD: Final = "pulumi-python:dynamic/topology:TopologyGuard"
+#: The resource types that show the members' TLS modes.
+RESOURCE_TYPES: Final = frozenset({_SERVICE, _BOOTSTRAP, _GUARD, _DEMAND})
+#: A label that only the members' services have.
+_LABEL: Final = "galera-swarm.cluster"
+
+
+@dataclass(frozen=True, kw_only=True)
+class MemberTls:
+    """The two modes of `database.tls`."""
+
+    clients: str = "none"
+    members: str = "none"
+
+
+#: The defaults for a new stack.
+NEW: Final = MemberTls(clients="optional", members="required")
+
+
+def of_members(resources: Sequence[Mapping[str, Any]]) -> MemberTls | None:
+    """Return the members' deployed modes, from a state's resources (see `running.images`).
+
+    The result is None without members.
+    """
+    living = [
+        (str(resource["type"]), resource.get("outputs") or {})
+        for resource in resources
+        if not resource.get("delete")
+    ]
+    if environments := member_environments(resources):
+        clients, members = (
+            _agreed([environment.get(f"GALERA_TLS_{whose}") or "none" for environment in environments])
+            for whose in ("CLIENTS", "MEMBERS")
+        )
+        is_demanded = any(kind == _DEMAND for kind, _ in living)
+        return MemberTls(clients="required" if is_demanded else clients, members=members)
+    if not any(kind == _BOOTSTRAP for kind, _ in living):
+        return None
+    # The services are gone from the state, but the topology guard still enforces their last mode.
+    members = next((str(held.get("tls") or "none") for kind, held in living if kind == _GUARD), "none")
+    return MemberTls(clients="none" if members == "none" else "optional", members=members)
+
+
+def member_environments(resources: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Return the environment of each service that runs members, from a state's resources."""
+    services = [
+        resource for resource in resources if resource["type"] == _SERVICE and not resource.get("delete")
+    ]
+    return [found for service in services for found in _of_member(service.get("outputs") or {})]
+
+
+def _of_member(service: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+    """Yield the environment of a service if it runs members."""
+    if any(label.get("label") == _LABEL for label in service.get("labels") or ()):
+        container = (service.get("taskSpec") or {}).get("containerSpec") or {}
+        yield container.get("env") or {}
+
+
+def _agreed(modes: Sequence[str]) -> str:
+    """Return the mode that all members have.
+
+    An interrupted change leaves two, and `optional` works with both.
+    """
+    return modes[0] if len({*modes}) == 1 else "optional"
+
+
+def settled(config: StackConfig, runs: MemberTls | None) -> tuple[StackConfig, str]:
+    """Return the configuration with both TLS modes filled in, and a note if a new stack would encrypt more.
+
+    runs: the members' deployed modes; None for a new stack.
+    """
+    tls, new = config.database.tls, NEW if _supports_default(config) else MemberTls()
+    current = runs or new
+    needs_tls = current.clients == "none" and (tls.members != "none" or tls.certificate or tls.key)
+    clients = tls.clients if _is_set(tls, "clients") else "optional" if needs_tls else current.clients
+    members = tls.members if _is_set(tls, "members") else current.members
+    if runs is None and clients == "none" and not _is_set(tls, "members"):
+        members = "none"  # member TLS needs client TLS
+    chosen = tls.model_copy(update={"clients": clients, "members": members})
+    database = config.database.model_copy(update={"tls": chosen})
+    return config.model_copy(update={"database": database}), _advice(tls, chosen, new)
+
+
+def _is_set(tls: DatabaseTls, field: str) -> bool:
+    return field in tls.model_fields_set
+
+
+def _supports_default(config: StackConfig) -> bool:
+    """Return whether a new stack gets TLS.
+
+    Only MariaDB does, and only if `database.myCnf` has no TLS options, which could conflict with ours.
+    """
+    database = config.database
+    if database.flavor != "mariadb":
+        return False
+    options, _ = my_cnf.read(database.my_cnf)
+    return not any(my_cnf.is_about_tls(option) for option in options)
+
+
+#: For each mode of the members: what stays unencrypted, and the modes to set, one per `up`.
+_UNENCRYPTED: Final = {
+    "none": ("replication", "optional, then required"),
+    "optional": ("part of the replication", "required"),
+}
+
+
+def _advice(written: DatabaseTls, chosen: DatabaseTls, new: MemberTls) -> str:
+    """Return how to get the TLS of a new stack, as a clause for `running.upgrade_note`."""
+    left = [("SQL", "database.tls.clients: optional")] if chosen.clients == "none" else []
+    if new == MemberTls() or (left and _is_set(written, "clients")):
+        return ""
+    if chosen.members in _UNENCRYPTED and not _is_set(written, "members"):
+        what, steps = _UNENCRYPTED[chosen.members]
+        left.append((what, f"database.tls.members: {steps}"))
+    if not left:
+        return ""
+    traffic, ways = " and ".join(what for what, _ in left), " with ".join(way for _, way in left)
+    return f"{traffic} in plain text (new stacks use TLS; set {ways})"

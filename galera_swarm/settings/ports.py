@@ -1,0 +1,60 @@
+"""The ports that a stack opens on one of its servers.
+
+They are checked for conflicts before a deployment, and opened in the firewall of an existing server.
+"""
+
+from dataclasses import dataclass
+
+from galera_swarm.settings.model import StackConfig, member_services, monitoring_place
+
+#: The members' health port. It is published only for Consul, whose agents check the members there.
+_HEALTH_PORT = 9200
+_ALSO_UDP = ("consul.ports.dns", "consul.ports.gossip")
+
+
+@dataclass(frozen=True, kw_only=True)
+class OpenPort:
+    """A port. key: the setting that changes it, None if fixed. for_clients: false if only servers use it."""
+
+    number: int
+    protocol: str = "tcp"
+    key: str | None = None
+    for_clients: bool = True
+
+    def __str__(self) -> str:
+        return f"{self.number}/{self.protocol}"
+
+
+def swarm_ports(config: StackConfig) -> list[OpenPort]:
+    """Return the ports of the swarm's management, gossip and overlay traffic."""
+    return [
+        OpenPort(number=2377, for_clients=False),
+        OpenPort(number=7946, for_clients=False),
+        OpenPort(number=7946, protocol="udp", for_clients=False),
+        OpenPort(
+            number=config.swarm.data_path_port, protocol="udp", key="swarm.dataPathPort", for_clients=False
+        ),
+    ]
+
+
+def ports_of(config: StackConfig, server: str) -> list[OpenPort]:
+    """Return the ports of the swarm, of the server's members, and of the services that may run on it."""
+    found = swarm_ports(config)
+    # The first service has the main members, and each further one is an item of `database.groups`.
+    for index, (_, port, servers) in enumerate(member_services(config)):
+        if server in servers:
+            key = f"database.groups[{index - 1}].port" if index else "database.port"
+            found.append(OpenPort(number=port, key=key))
+            found += [OpenPort(number=_HEALTH_PORT)] if config.consul.enabled and not index else []
+    names = config.servers.names
+    for section, service in config.services.items():
+        # `carriers` is how many servers, counted from the first, may run a container of the service on the
+        # overlay network. Consul's agents run on every server, but outside that network, so 0 means all.
+        may_run_on = names[: service.carriers(len(names))] or names
+        if server not in ([monitoring_place(config)] if section == "monitoring" else may_run_on):
+            continue
+        for name, port in service.in_use(*service.PORTS).items():
+            key = f"{section}.{name}"
+            protocols = ("tcp", "udp") if key in _ALSO_UDP else ("tcp",)
+            found += [OpenPort(number=port, protocol=protocol, key=key) for protocol in protocols]
+    return found

@@ -1,0 +1,43 @@
+"""Tests what the replication commands find out before they act or report, with fake agents and members."""
+
+from unittest.mock import MagicMock
+
+import pytest
+
+from galera_swarm.cli.operations.errors import OperationError
+from galera_swarm.cli.operations.replication import cutover
+from galera_swarm.cli.operations.replication.agents import Agents
+from galera_swarm.services.replication.replication_agent.report import Report
+from providers.replication import AgentReport
+
+
+def test_an_agent_of_an_earlier_release_needs_a_deployment() -> None:
+    current = AgentReport(server="db-1", state="following", protocol=Report(state="following").protocol)
+    assert Agents.required(MagicMock(holder=lambda: current)) == current
+    with pytest.raises(OperationError, match="run `galera-swarm up` first"):
+        Agents.required(MagicMock(holder=lambda: AgentReport(server="db-1", state="following")))
+
+
+def open_cluster(monkeypatch: pytest.MonkeyPatch, facts: dict[str, str], last: str) -> int:
+    """Open a cluster of two members, whose second then reports `last` as its `read_only`."""
+    members = [MagicMock(read_only=value) for value in ("0", last)]
+    monkeypatch.setattr(cutover, "members_of", lambda _: members)
+    monkeypatch.setattr(cutover, "query_all", lambda _: [MagicMock(serves=True, facts=facts)] * 2)
+    monkeypatch.setattr(cutover, "_run", lambda member, _: MagicMock(ok=True, stdout=f"{member.read_only}\n"))
+    monkeypatch.setattr(cutover, "_OPEN_SECONDS", 0)
+    return cutover._make_writable(MagicMock(), lambda _: True)
+
+
+@pytest.mark.parametrize("facts", [{}, {"read_only": "yes"}])
+@pytest.mark.parametrize("last", ["0", "OFF"])
+def test_opening_a_cluster_is_read_back_from_each_member(monkeypatch, capsys, facts, last) -> None:
+    assert open_cluster(monkeypatch, facts, last) == 0
+    assert "accepts writes" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("facts", [{}, {"read_only": "yes"}])
+@pytest.mark.parametrize("last", ["1", ""])
+def test_opening_a_cluster_fails_if_a_member_does_not_confirm(monkeypatch, capsys, facts, last) -> None:
+    with pytest.raises(OperationError, match="has not confirmed"):
+        open_cluster(monkeypatch, facts, last)
+    assert "accepts writes" not in capsys.readouterr().out
