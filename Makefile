@@ -2,6 +2,7 @@
 
 # A thin project includes this file from its pinned version.
 HERE := $(dir $(lastword $(MAKEFILE_LIST)))
+IS_CLONE := $(wildcard $(HERE)hatch_build.py)
 default-stack := dev
 STACK ?= $(default-stack)
 PYTHON ?= python3
@@ -18,7 +19,7 @@ SHELL_FILES = git grep -lIE -e '^\#!/(usr/)?bin/(env )?(ba|da)?sh' -e '^\# shell
 # These share their variables, so they are checked as one program: once for MariaDB, once for Percona with etcd.
 MEMBER_PARTS := galera_swarm/services/galera/entrypoint galera_swarm/services/galera/*.sh
 # The packages that also run on macOS.
-WORKSTATION := settings components providers client operations status commands tools galera_swarm
+WORKSTATION := components providers $(addprefix galera_swarm.,cli launcher settings workstation)
 DOCKERFILES = git ls-files -- '*Dockerfile' '*Dockerfile.*'
 
 # Keep bytecode: compiling the modules takes more than half of the tests' startup time.
@@ -31,7 +32,7 @@ SHELL := /bin/bash -o pipefail
 .PHONY: commands-after-stacks test-all test-status test-story help up down status preview rotate-key promote etcd-snapshot etcd-restore etcd-defrag test test-long test-unit test-scripts test-contract test-e2e test-galera test-services test-recovery test-members test-front test-commands test-stock test-vm bench bench-load faults lint fmt setup python venv
 
 help: ## list the targets
-	@awk -F ':.*## ' -v clone='$(wildcard galera_swarm)' '/^ifneq .*wildcard galera_swarm/ { hidden = !clone } /^else/ { hidden = 0 } \
+	@awk -F ':.*## ' -v clone='$(IS_CLONE)' '/^ifneq .*IS_CLONE/ { hidden = !clone } /^else/ { hidden = 0 } \
 		!hidden && /^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo "  STACK=name selects the stack (default: dev)"
 
@@ -153,7 +154,7 @@ backup-copy: python ## copy new backups into a second repository (TO=/srv/backup
 	@$(CLI) $(call given,TO) $(call typed,CREATE)
 
 # Up to `else` for a clone of the repository; a project made by `galera-swarm new` has no tests.
-ifneq ($(wildcard galera_swarm),)
+ifneq ($(IS_CLONE),)
 
 test: venv ## the unit, script and contract tests, without root, Docker or Pulumi
 	@$(MAKE) --no-print-directory -j1 --keep-going test-quick test-contract
@@ -303,4 +304,3 @@ venv: python
 
 python:
 	@command -v $(PYTHON) >/dev/null || { echo 'galera-swarm needs Python 3.11 or newer; to fix it:  apt-get install python3 python3-venv' >&2; exit 1; }
-	@$(PYTHON) $(HERE)galera_swarm/suitable_python.py >/dev/null

@@ -168,8 +168,12 @@ def _project(commit: str, prefix: str) -> Iterator[Path]:
         (place / ".tools").mkdir()
         for installed in (PULUMI_HOME, BIN, BUILT_PLUGINS):
             (place / installed.relative_to(ROOT)).symlink_to(installed)
-        (place / "sandbox" / "__main__.py").write_text("")
-        with (place / "tools" / "install" / "steps.py").open("a") as steps:
+        # Their packages have moved since 0.7.0.
+        (sandbox_main,), (steps_file,) = (
+            place.glob(f"**/{path}") for path in ("sandbox/__main__.py", "install/steps.py")
+        )
+        sandbox_main.write_text("")
+        with steps_file.open("a") as steps:
             steps.write("Step.is_done = lambda self: True\n")
         _stack_file(place, prefix)
         _command(place, "preview")  # compiles the modules

@@ -149,7 +149,10 @@ def _backup(stage: Stage, members: Members, data: Data) -> Costs:
 
 def _checks(_: Stage, members: Members, data: Data) -> Costs:
     build_image(image := Backup().agent_image)
-    mounts = [f"-v{path}:/opt/{path.name}:ro" for path in (SERVICE.parent, Path(pymysql.__file__).parent)]
+    mounts = [
+        f"-v{SERVICE.parent}:/opt/galera_swarm/services:ro",
+        f"-v{Path(pymysql.__file__).parent}:/opt/pymysql:ro",
+    ]
     options = [
         "--rm",
         "-w/opt",

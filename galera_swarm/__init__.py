@@ -1,7 +1,7 @@
-"""The installed command `galera-swarm`, and the names that a user's Pulumi program imports.
+"""The names that a user's Pulumi program imports; `components/public.py` lists them.
 
-The command uses only the standard library and runs on Python 3.9 or newer. A project finds a newer Python for
-itself. The program's names need its packages, so they are loaded on first use.
+They need the program's packages, so they are loaded on first use. The installed command does without them,
+and every Python 3 has to be able to read this file on the way to `suitable_python`.
 """
 
 import importlib
@@ -14,10 +14,9 @@ else:
 
     def __getattr__(name):
         # Python also asks here before it imports a module of this package.
-        if not name.startswith("_") and not importlib.util.find_spec(f"{__name__}.{name}"):
-            importlib.import_module("galera_swarm.pieces")
+        if not name.startswith("_") and not importlib.util.find_spec(__name__ + "." + name):
+            importlib.import_module("galera_swarm.reserved_names").check()
             public = importlib.import_module("components.public")
             if name in public.__all__:
                 return getattr(public, name)
-        message = f"module {__name__!r} has no attribute {name!r}"
-        raise AttributeError(message)
+        raise AttributeError("module 'galera_swarm' has no attribute " + repr(name))

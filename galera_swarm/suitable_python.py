@@ -1,7 +1,6 @@
 """Finds a Python that is new enough for galera-swarm: the running one, or the newest python3.N on PATH.
 
-The scripts in tools/ call `become` first, so every Python 3 has to be able to read this file. Run as a
-program, it prints that Python's path.
+The scripts in tools/ call `become` first, so every Python 3 has to be able to read this file.
 """
 
 import os
@@ -64,7 +63,3 @@ def _works(program: str) -> bool:
     # A version manager's shims also exist for versions that it cannot run.
     code = "import sys; sys.exit(sys.version_info[:2] < " + repr(MINIMUM) + ")"
     return subprocess.call([program, "-c", code], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) == 0
-
-
-if __name__ == "__main__":
-    print(require())

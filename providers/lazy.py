@@ -7,12 +7,13 @@ of the same packages, and importing a module runs its package's `__init__`.
 import ast
 from collections.abc import Callable
 from importlib import import_module
-from pathlib import Path
+from pkgutil import get_data
 
 
-def exports(init_file: str) -> Callable[[str], object]:
-    """Return a module's `__getattr__` for the names that this file imports under `if TYPE_CHECKING`."""
-    nodes = ast.walk(ast.parse(Path(init_file).read_bytes()))
+def exports(package: str) -> Callable[[str], object]:
+    """Return a package's `__getattr__` for the names that it imports under `if TYPE_CHECKING`."""
+    # Before setup, a thin project imports the package from its wheel.
+    nodes = ast.walk(ast.parse(get_data(package, "__init__.py") or b""))
     modules = {
         name.name: node.module for node in nodes if isinstance(node, ast.ImportFrom) for name in node.names
     }
@@ -21,7 +22,7 @@ def exports(init_file: str) -> Callable[[str], object]:
         if name == "__all__":
             return sorted(modules.keys() - {"TYPE_CHECKING", "lazy"})
         if not (module := modules.get(name)):
-            message = f"{init_file} exports no {name}"
+            message = f"{package} exports no {name}"
             raise AttributeError(message)
         return getattr(import_module(module), name)
 

@@ -5,10 +5,14 @@ would be two fifths of all resources.
 """
 
 import ast
+import re
 from collections.abc import Mapping
 from importlib.util import find_spec
 from pathlib import Path
 from shlex import quote
+
+#: A comment after the import is dropped, so that one for the linters restarts no agent.
+_SHARED_IMPORT = re.compile(r"^( *from )galera_swarm\.(services\..*?)(?:  #.*)?$", re.MULTILINE)
 
 
 class BundleError(ValueError):
@@ -39,11 +43,14 @@ def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
     return "\n".join(lines) + "\n"
 
 
-def agents_shared_code() -> dict[str, str]:
-    """Return the files of services/agent_common, by the paths under which an agent imports them."""
-    root = Path(__file__).resolve().parents[2]
-    paths = sorted((root / "galera_swarm" / "services" / "agent_common").glob("*.py"))
-    return {path.relative_to(root).as_posix(): path.read_text("utf-8") for path in paths}
+def with_shared_code(texts: Mapping[str, str]) -> dict[str, str]:
+    """Return an agent's files with those of services/agent_common, which a container has without the rest of
+    our package: the agent imports them as `services.agent_common`.
+    """
+    package = Path(__file__).resolve().parents[2] / "galera_swarm"
+    paths = (package / "services" / "agent_common").glob("*.py")
+    shared = {path.relative_to(package).as_posix(): path.read_text("utf-8") for path in paths}
+    return {name: _SHARED_IMPORT.sub(r"\1\2", text) for name, text in {**texts, **shared}.items()}
 
 
 def without_docstrings(source: str) -> str:
@@ -68,4 +75,4 @@ def python_bundle(sources: Path, *, into: str) -> str:
     texts |= {name: without_docstrings(text) for name, text in texts.items() if name.endswith(".py")}
     for path in library.rglob("*.py"):
         texts[path.relative_to(library.parent).as_posix()] = path.read_text("utf-8").rstrip("\n") + "\n"
-    return bundle(texts | agents_shared_code(), into=into, start="do")
+    return bundle(with_shared_code(texts), into=into, start="do")

@@ -13,10 +13,12 @@ import subprocess
 from pathlib import Path
 
 from galera_swarm.launcher.errors import CommandError
-from galera_swarm.launcher.pin import File
+from galera_swarm.launcher.pin import PROGRAM, File
 
+#: The top-level entries that a wheel installs as modules.
+MODULES = frozenset({"components", "galera_swarm", "providers", "settings.py"})
 #: The top-level entries of the repository that a project gets.
-CARRIED = frozenset(
+CARRIED = MODULES | frozenset(
     {
         ".gitattributes",
         ".gitignore",
@@ -30,47 +32,48 @@ CARRIED = frozenset(
         "Pulumi.yaml",
         "README.md",
         "__main__.py",
-        "client",
-        "commands",
-        "components",
         "constraints.txt",
         "docs",
         "examples",
-        "operations",
-        "providers",
         "requirements.txt",
-        "sandbox",
-        "services",
-        "settings",
-        "status",
         "tools",
     }
 )
 
-_PACKAGE = Path(__file__).resolve().parent
-_IN_A_WHEEL = _PACKAGE / "project"
+_CODE = Path(__file__).resolve().parents[2]
 _NAME = re.compile(r"""^name:[ \t]*["']?([^"'\s#]+)["']?[ \t]*(?:#.*)?$""", re.MULTILINE)
 _OF_A_STACK = re.compile(r"Pulumi\.[^/]+\.yaml")
 _TEMPLATE = re.compile(r"^template:[ \t]*\n(?:[ \t]+[^\n]*\n|\n)*", re.MULTILINE)
 
 
 def source() -> Path:
-    """Return the program's directory: inside the installed package, or the checkout that runs this code."""
-    return _IN_A_WHEEL if _IN_A_WHEEL.is_dir() else _PACKAGE.parent
+    """Return the directory with Pulumi.yaml and `tools/`: inside the installed package, or the checkout."""
+    return _CODE / PROGRAM if (_CODE / PROGRAM).is_dir() else _CODE
+
+
+def place_in_a_wheel(path: str) -> str:
+    """Return where a wheel has a file of the repository."""
+    return path if path.split("/")[0] in MODULES else f"{PROGRAM}/{path}"
 
 
 def project_files(root: Path) -> list[str]:
-    """Return the sorted paths of a project's files below `root`.
+    """Return the sorted paths of a project's files, from a checkout or from an installed `source()`.
 
     Raises CommandError if git cannot list them.
     """
-    return [path for path in own_files(root) if path.split("/")[0] in CARRIED]
+    paths = [path for path in own_files(root) if path.split("/")[0] in CARRIED]
+    if root.match(PROGRAM):
+        site = root.parents[1]
+        found = (file for name in MODULES for file in (site / name, *(site / name).rglob("*")))
+        modules = (file for file in found if file.is_file() and root not in file.parents)
+        paths += [file.relative_to(site).as_posix() for file in modules if file.suffix != ".pyc"]
+    return sorted(paths)
 
 
 def program(root: Path, project: str) -> dict[str, File]:
     """Return the program's files by their paths, with `project` as the name in Pulumi.yaml."""
     return {
-        path: File(content(root, path, project), bool((root / path).stat().st_mode & 0o100))
+        path: File(content(root, path, project), bool(_file(root, path).stat().st_mode & 0o100))
         for path in project_files(root)
     }
 
@@ -83,7 +86,7 @@ def own_files(root: Path) -> list[str]:
 def content(root: Path, path: str, project: str) -> bytes:
     """Return a file's content for a project of that name."""
     tracked = as_tracked(root, path)
-    raw = (root / path).read_bytes() if tracked is None else tracked
+    raw = _file(root, path).read_bytes() if tracked is None else tracked
     if path != "Pulumi.yaml":
         return raw
     named = _NAME.sub(f"name: {project}", _TEMPLATE.sub("", raw.decode()), count=1)
@@ -107,6 +110,10 @@ def name_of(project: Path) -> str:
     except FileNotFoundError:
         return ""
     return found.group(1) if found else ""
+
+
+def _file(root: Path, path: str) -> Path:
+    return root.parents[1] / place_in_a_wheel(path) if root.match(PROGRAM) else root / path
 
 
 def _tracked(root: Path) -> list[str]:

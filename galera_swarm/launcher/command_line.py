@@ -1,8 +1,8 @@
 """The entry point of the installed `galera-swarm` command.
 
-It creates and updates projects itself. Every other command is passed to the version that the project has: to
-its command tree (`tools/cli`) or to a make target. A thin project pins that version as a wheel, and a copied
-project contains its files.
+It creates and updates projects itself. Every other command is passed to the command tree (`tools/cli`) of the
+version that the project has. A thin project pins that version as a wheel, and a copied project contains its
+files.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ from __future__ import annotations
 import argparse
 import io
 import os
-import shutil
 import signal
 import subprocess
 import sys
@@ -20,7 +19,6 @@ from pathlib import Path
 
 from galera_swarm.launcher import carried, completion, own_program, pin, projects
 from galera_swarm.launcher.errors import CommandError
-from galera_swarm.launcher.make_commands import MakeCommand, base_python, commands, tree
 
 #: The commands that the installed version runs itself.
 OWN = {
@@ -109,7 +107,7 @@ def _run(words: list[str]) -> int:
     elif words[0] in OWN:
         _own(_parse(words))
     else:
-        _target(words[0], words[1:], started_in)
+        _pass_on(words[0], words[1:], started_in)
     return 0
 
 
@@ -167,36 +165,19 @@ def _own(options: argparse.Namespace) -> None:
         print(completion.SCRIPTS[options.shell], end="")
 
 
-def _target(name: str, rest: list[str], started_in: str) -> None:
-    """Replace this process with the project's command or make target `name`, or print that target's help."""
+def _pass_on(name: str, rest: list[str], started_in: str) -> None:
+    """Replace this process with the project's command `name`."""
     wants_help = "-h" in rest[:2] or "--help" in rest[:2] or rest[-1:] == ["--help"]
     source = _described() if wants_help else pin.source(projects.find(Path.cwd()))
-    starter = tree(source)
-    known = commands(source) if starter is None or (source / "Makefile").is_file() else {}
-    if starter and name not in known:
-        project = _project() or source
-        projects.refuse_if_interrupted(project)
-        _exec([*starter, name, *rest], project, {"GALERA_SWARM_STARTED_IN": started_in})
-    if name not in known:
-        message = f"there is no command {name}"
-        raise CommandError(message, "galera-swarm --help")
-    if wants_help:
-        print(_usage(known[name]))
-        return
-    values = known[name].values(rest)
-    project = projects.find(Path.cwd())
+    project = _project() or source
     projects.refuse_if_interrupted(project)
-    if shutil.which("make") is None:
-        message = "make runs the commands of a project, and is missing on this machine"
-        raise CommandError(message, "apt-get install make")
-    _exec(["make", "--no-print-directory", name], project, values)
+    _exec([*projects.command_tree(source), name, *rest], project, {"GALERA_SWARM_STARTED_IN": started_in})
 
 
 def _exec(command: list[str], directory: Path, variables: Mapping[str, str]) -> None:
-    """Replace this process by a command. Variables go through the environment, so make does not parse
-    them."""
+    """Replace this process by a command."""
     # This virtual environment's base Python may be the only recent one, and may not be on PATH.
-    python = os.path.dirname(base_python())
+    python = os.path.dirname(projects.base_python())
     path = os.pathsep.join([os.environ.get("PATH", os.defpath), python])
     os.chdir(directory)
     sys.stdout.flush()
@@ -217,28 +198,11 @@ def _described() -> Path:
 
 
 def _overview() -> str:
-    source = _described()
-    starter = tree(source)
-    parts = ["usage: galera-swarm [-C DIR] COMMAND [OPTION ...]", f"Projects:\n{_table(OWN)}"]
-    if starter:
-        listed = subprocess.run([*starter, "--help"], stdout=subprocess.PIPE, text=True, check=False)
-        parts.append(listed.stdout.rstrip())
-    targets = {
-        target.name: target.meaning
-        for target in commands(source).values()
-        if target.here and target.name != "help"
-    }
-    parts += [f"Make targets:\n{_table(targets)}"] if targets else []
-    parts.append(
-        "COMMAND --help shows its options. --stack NAME selects a stack (default: dev). Also: --version"
-    )
+    command = [*projects.command_tree(_described()), "--help"]
+    parts = [
+        "usage: galera-swarm [-C DIR] COMMAND [OPTION ...]",
+        "\n".join(["Projects:", *(f"  {name:18} {words}" for name, words in OWN.items())]),
+        subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False).stdout.rstrip(),
+        "COMMAND --help shows its options. --stack NAME selects a stack (default: dev). Also: --version",
+    ]
     return "\n\n".join(parts)
-
-
-def _usage(command: MakeCommand) -> str:
-    options = "".join(f" [{f'{option} {value}'.strip()}]" for option, value in command.options())
-    return f"usage: galera-swarm {command.name}{options}\n\n{command.meaning}"
-
-
-def _table(rows: Mapping[str, str]) -> str:
-    return "\n".join(f"  {name:18} {words}" for name, words in rows.items())

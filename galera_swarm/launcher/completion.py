@@ -7,9 +7,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from galera_swarm.launcher.errors import CommandError
-from galera_swarm.launcher.make_commands import commands, stacks, tree
 from galera_swarm.launcher.pin import source
-from galera_swarm.launcher.projects import find
+from galera_swarm.launcher.projects import command_tree, find
 
 #: The hidden command that the shells call with the words so far.
 ASK = "complete-words"
@@ -55,18 +54,15 @@ def candidates(words: Sequence[str], own: Mapping[str, str]) -> list[str]:
         here, before = here.joinpath(*before[1:2]).resolve(), before[2:]
     try:
         project = find(here)
-        targets, starter = commands(source(project)), tree(source(project))
+        starter = command_tree(source(project))
     except CommandError:
-        project, targets, starter = here, {}, None
+        project, starter = here, None
     if not before:
-        known = {**own, **{target.name: target.meaning for target in targets.values() if target.here}}
-        known.update(_of_tree(starter, before))
+        known = {**own, **_of_tree(starter, before)}
     elif before == ["completion"]:
         known = dict.fromkeys(SCRIPTS, "")
     elif before[-1] == "--stack":
-        known = dict.fromkeys(stacks(project), "")
-    elif before[0] in targets:
-        known = dict(targets[before[0]].options())
+        known = {file.stem.removeprefix("Pulumi."): "" for file in sorted(project.glob("Pulumi.*.yaml"))}
     else:
         known = _of_tree(starter, before)
     return [f"{word}\t{meaning}".rstrip("\t") for word, meaning in known.items() if word.startswith(last)]

@@ -1,8 +1,8 @@
 """`galera-swarm convert`: turns a project that contains the program into a thin one, which pins a wheel.
 
-The wheel is built from the project's own files, whatever version is installed. Only release 0.2.0 is patched
-(`relocation`), to run outside the project's directory. The stacks' previews do not change. The `Record` has
-the digests of the unedited files, and a `Renewal` is the plan of which files to write and remove.
+The wheel is built from the project's own files, whatever version is installed. The stacks' previews do not
+change. The `Record` has the digests of the unedited files, and a `Renewal` is the plan of which files to
+write and remove.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import dataclasses
 import shutil
 from pathlib import Path
 
-from galera_swarm.launcher import carried, packing, pin, record, relocation, thin
+from galera_swarm.launcher import carried, packing, pin, record, thin
 from galera_swarm.launcher.errors import CommandError
 from galera_swarm.launcher.pin import File
 from galera_swarm.launcher.record import Record
@@ -46,10 +46,13 @@ def _stays(path: str) -> bool:
 
 
 def _program(project: Path, before: Record) -> dict[str, File]:
-    """Return the wheel's files: the project's unedited files, patched if they are of release 0.2.0.
+    """Return the wheel's files: the project's unedited files.
 
-    Raises CommandError if the user has changed the program itself, or if its version is unknown.
+    Raises CommandError if the user has changed the program itself, or if it is too old.
     """
+    if "tools/cli" not in before.files:
+        message = f"version {before.version} cannot run in a thin project"
+        raise CommandError(message, "galera-swarm update && galera-swarm convert")
     found = {path: record.digest_in(project, path) for path in before.files}
     unchanged = {path for path, digest in found.items() if digest in before.files[path]}
     own = {
@@ -68,7 +71,7 @@ def _program(project: Path, before: Record) -> dict[str, File]:
         raise CommandError(message, remedy)
     # An edited Pulumi.yaml is the user's, but the tools need one to show their help outside a project.
     neutral = {"Pulumi.yaml": File(b"name: galera-swarm\n")}
-    return relocation.relocated({**neutral, **{path: _read(project / path) for path in unchanged}})
+    return {**neutral, **{path: _read(project / path) for path in unchanged}}
 
 
 def _is_program(path: str) -> bool:

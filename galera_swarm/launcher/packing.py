@@ -1,8 +1,7 @@
 """Builds the wheel that a thin project pins instead of containing the program, as in `galera-swarm new`.
 
 Installers do not keep the wheel that they installed, so it is built from the installed files. Unlike the
-released wheel, it requires the exact versions of the program's packages and puts the program on `sys.path`.
-Providers therefore have the same module paths as in a copied project, and both write the same state.
+released wheel, it requires the exact versions of the program's packages.
 """
 
 from __future__ import annotations
@@ -13,13 +12,11 @@ import io
 import re
 import zipfile
 from collections.abc import Mapping
-from pathlib import Path
 from typing import NamedTuple
 
-from galera_swarm.launcher import pin
+from galera_swarm.launcher import carried, pin
 from galera_swarm.launcher.pin import File
 
-_PACKAGE = Path(__file__).resolve().parent
 FIRST_UNTESTED_PULUMI = "3.273"
 #: Python runs this file at its start. Pulumi's language host calls the engine on 127.0.0.1 before it loads
 #: the program, and gRPC would send these calls to a proxy. No other process is affected.
@@ -41,19 +38,12 @@ class Wheel(NamedTuple):
 
 
 def pack(program: Mapping[str, File], version: str) -> Wheel:
-    """Return a wheel of this command and the files of a program. Equal files give an equal name."""
-    own = [
-        file
-        for file in (*_PACKAGE.glob("*.py"), _PACKAGE / "py.typed", *_PACKAGE.glob("template/*"))
-        if file.is_file()
-    ]
-    files = {
-        "galera_swarm.pth": File(f"{pin.PROGRAM}\n".encode()),
-        **{path: File(content) for path, content in PROXY_EXCEPTION.items()},
-        **{f"galera_swarm/{file.relative_to(_PACKAGE)}": File(file.read_bytes()) for file in own},
-        **{f"{pin.PROGRAM}/{path}": file for path, file in program.items()},
-    }
-    files.pop("galera_swarm/wheel.py", None)
+    """Return a wheel of a program's files. Equal files give an equal name."""
+    files = {path: File(content) for path, content in PROXY_EXCEPTION.items()}
+    if "galera_swarm/__init__.py" in program:
+        files |= {carried.place_in_a_wheel(path): file for path, file in program.items()}
+    else:
+        files |= _of_an_older_copy(program)
     name = pin.wheel_name(version, files)
     files[f"{pin.PROGRAM}/{pin.MARKER}"] = File(name.encode())
     files.update(_metadata(name.split("-")[1], program[pin.REQUIREMENTS].content.decode(), files))
@@ -80,6 +70,23 @@ def version_ranges(requirements: str) -> list[str]:
     return ranges
 
 
+def _of_an_older_copy(program: Mapping[str, File]) -> dict[str, File]:
+    """Return the wheel's files for `convert` of a project up to 0.7.0, in the format of those releases.
+
+    Such a project has no launcher, so it gets this one, and its packages are top-level ones.
+    """
+    ours = carried.program(carried.source(), "galera-swarm")
+    return {
+        "galera_swarm.pth": File(f"{pin.PROGRAM}\n".encode()),
+        **{
+            path: file
+            for path, file in ours.items()
+            if re.fullmatch(r"galera_swarm/([^/]+|launcher/.+)", path)
+        },
+        **{f"{pin.PROGRAM}/{path}": file for path, file in program.items()},
+    }
+
+
 def _metadata(version: str, requirements: str, files: Mapping[str, File]) -> dict[str, File]:
     needs = re.findall(r"^[\w-]+==\S+", requirements, re.MULTILINE)
     texts = {
@@ -87,7 +94,7 @@ def _metadata(version: str, requirements: str, files: Mapping[str, File]) -> dic
         + "Requires-Python: >=3.11\n"
         + "".join(f"Requires-Dist: {need}\n" for need in needs),
         "WHEEL": "Wheel-Version: 1.0\nGenerator: galera-swarm\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
-        "entry_points.txt": "[console_scripts]\ngalera-swarm = galera_swarm.command_line:main\n",
+        "entry_points.txt": "[console_scripts]\ngalera-swarm = galera_swarm.launcher.command_line:main\n",
     }
     directory = f"galera_swarm-{version}.dist-info"
     metadata = {f"{directory}/{name}": File(text.encode()) for name, text in texts.items()}

@@ -1,8 +1,8 @@
 """Reads a thin project's pin: the line of requirements.txt that names its galera-swarm wheel.
 
-Such a project has only the user's files and that wheel, which contains the program. The wheel is unpacked
-into `.tools/galera-swarm`, because commands have to run before `.venv` exists. A project's `tools/run`
-imports this module straight from the wheel, so it reads no file of its own package.
+Such a project has only the user's files and that wheel. Its modules are installed into `.venv`. Its Makefile,
+manual and `tools/` are unpacked into `.tools/galera-swarm`, since they are needed before `.venv` exists. A
+project's `tools/run` imports this module straight from the wheel, so it reads no file of its own package.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from galera_swarm.launcher.errors import CommandError
 DIRECTORY = ".galera-swarm"
 REQUIREMENTS = "requirements.txt"
 UNPACKED = ".tools/galera-swarm"
-#: Where a wheel has the program.
+#: Where a wheel has the files that are no modules; up to 0.7.0, the whole program.
 PROGRAM = "galera_swarm/project"
 #: A file at the top of a pinned program that holds the name of its wheel.
 MARKER = ".pin"
@@ -72,7 +72,7 @@ def pinned(project: Path) -> str | None:
 
 
 def source(project: Path) -> Path:
-    """Return the directory of the code that a project runs: the project itself, unless it is thin.
+    """Return the directory with a project's `tools/` and Makefile: the project itself, unless it is thin.
 
     Unpacks the pinned wheel on first use and after the pin has changed. Raises CommandError.
     """

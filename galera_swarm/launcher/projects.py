@@ -37,6 +37,20 @@ def find(start: Path) -> Path:
     raise CommandError(message, "galera-swarm new db && cd db, or cd to the project that you have")
 
 
+def command_tree(source: Path) -> list[str]:
+    """Return the command line that starts the commands in `source`. Raises CommandError if it has none."""
+    starter = source / "tools" / "cli"
+    if not starter.is_file():
+        message = f"{starter} is missing; a project of release 0.2.0 has only make targets"
+        raise CommandError(message, "galera-swarm update")
+    return [base_python(), str(starter)]
+
+
+def base_python() -> str:
+    """Return the base interpreter of the virtual environment that `galera-swarm` is installed in."""
+    return str(getattr(sys, "_base_executable", None) or sys.executable)
+
+
 def refuse_if_interrupted(project: Path) -> None:
     """Raise CommandError if an interrupted update or conversion has left files of two versions."""
     known = record.read(project)

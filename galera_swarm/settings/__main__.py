@@ -1,4 +1,4 @@
-"""Command line: `python -m galera_swarm.settings check --stack dev`, `... images --stack dev` and `... reference`."""
+"""Command line: `check --stack dev`, `images --stack dev` and `reference`."""
 
 import argparse
 import sys

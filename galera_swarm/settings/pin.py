@@ -1,6 +1,6 @@
 """Keeps plain `pulumi` from running an outdated copy of a thin project's pinned version.
 
-A thin project contains a wheel of galera-swarm instead of its source; `setup` unpacks the program from it.
+A thin project contains a wheel of galera-swarm instead of its source; `setup` installs it into `.venv`.
 """
 
 from pathlib import Path
@@ -8,7 +8,7 @@ from pathlib import Path
 import pulumi
 
 #: In a pinned copy of the program, this file names the wheel that it came from.
-_MARKER = Path(__file__).parents[2] / ".pin"
+_MARKER = Path(__file__).parents[1] / "project" / ".pin"
 
 
 def refuse_outdated(root: Path) -> None:

@@ -1,1 +1,1 @@
-"""Sets up the workstation (Pulumi, its plugins, Docker) and drives Pulumi for `up`, `down` and the like."""
+"""Sets up the workstation (Pulumi, its plugins, Docker), and knows its paths and terminal."""

@@ -1,9 +1,10 @@
 """The paths of a project and of our source, and the versions of Pulumi and its plugins.
 
-SOURCE is galera-swarm's code. ROOT is the project: stack files, state, secrets and everything that setup
-installs. They are the same directory in a clone of the repository and in a copied project. A thin project
-has its pinned source somewhere below ROOT (launcher/pin.py). A user's own Pulumi program has it as an
-installed package, and brings its own Python packages, Pulumi and login (launcher/own_program.py).
+CODE has our packages. SOURCE has the files beside them: Makefile, requirements, manual and `tools/`. ROOT is
+the project: stack files, state, secrets and everything that setup installs. All three are one directory in a
+clone of the repository and in a copied project. A thin project has CODE in `.venv`, or before that in its
+pinned wheel, and SOURCE in `.tools` (launcher/pin.py). A user's own Pulumi program has both in an installed
+package, and brings its own Python packages, Pulumi and login (launcher/own_program.py).
 """
 
 import os
@@ -11,19 +12,19 @@ import re
 import sys
 from pathlib import Path
 
+CODE = Path(__file__).absolute().parents[2]
+_PACKAGED = CODE / "galera_swarm" / "project"
+#: Only the start of a thin project's command runs there, and it cannot read files of CODE.
+IS_IN_THE_WHEEL = CODE.suffix == ".whl"
+_ABOVE = CODE.parents if IS_IN_THE_WHEEL or (_PACKAGED / ".pin").exists() else ()
+_THIN_PROJECT = next((place.resolve() for place in _ABOVE if (place / ".galera-swarm").is_dir()), None)
+_UNPINNED = _PACKAGED if _PACKAGED.is_dir() else CODE.resolve()
 
-def project_of(source: Path) -> Path:
-    """Return the project that uses this source. Links are not followed on the way up: `.tools` may be one."""
-    above = source.parents if (source / ".pin").exists() else ()
-    return next((place for place in above if (place / ".galera-swarm").is_dir()), source).resolve()
-
-
-_HERE = Path(__file__).absolute().parents[2]
 PROGRAM_VARIABLE = "GALERA_SWARM_PROGRAM"
 IS_OWN_PROGRAM = bool(os.environ.get(PROGRAM_VARIABLE))
-ROOT = Path(os.environ[PROGRAM_VARIABLE]) if IS_OWN_PROGRAM else project_of(_HERE)
-IS_THIN = _HERE.resolve() != ROOT
-SOURCE = _HERE if IS_THIN else ROOT
+IS_THIN = _THIN_PROJECT is not None and not IS_OWN_PROGRAM
+ROOT = Path(os.environ[PROGRAM_VARIABLE]) if IS_OWN_PROGRAM else _THIN_PROJECT or _UNPINNED
+SOURCE = ROOT / ".tools" / "galera-swarm" if IS_THIN else _UNPINNED
 TOOLS = ROOT / ".tools"
 BIN = TOOLS / "bin"
 BUILT_PLUGINS = TOOLS / "plugins"
@@ -83,14 +84,6 @@ def engine_version() -> str:
 def plugin_versions() -> dict[str, str]:
     """Return the program's plugins and their versions, which are those of their Python SDKs."""
     return {name: pinned(f"pulumi-{name}") for name in ("docker", "command")}
-
-
-def import_path() -> dict[str, str]:
-    """Return the variables with which a Python that starts in ROOT imports our packages from SOURCE."""
-    if not IS_THIN:
-        return {}
-    others = [path for path in os.environ.get("PYTHONPATH", "").split(os.pathsep) if path]
-    return {"PYTHONPATH": os.pathsep.join(dict.fromkeys([str(SOURCE), *others]))}
 
 
 def stack_config(stack: str) -> Path:

@@ -19,15 +19,14 @@ from urllib.parse import urlsplit
 
 from galera_swarm.workstation.checkout import (
     BIN,
+    CODE,
     DEV_STACK,
     GO_CACHES,
     IS_OWN_PROGRAM,
     PASSPHRASE_FILE,
     PULUMI_HOME,
-    SOURCE,
     STATE,
     VENV,
-    import_path,
     stack_config,
 )
 from galera_swarm.workstation.proxies import proxy_variables
@@ -38,7 +37,7 @@ OVERRIDE = "GALERA_SWARM_BACKEND"
 #: program reads this variable in providers/swarm/silence.py.
 TAKING_ALL_AWAY = {"GALERA_SWARM_SILENT": "gone"}
 #: Its `ssh` keeps what a server's login prints out of the Docker provider's connections.
-_SSH_WRAPPER = SOURCE / "providers" / "ssh" / "path"
+_SSH_WRAPPER = CODE / "providers" / "ssh" / "path"
 _PASSPHRASES = ("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE")
 _DOCKER_TLS = ("DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH")
 #: Pulumi's plugins fall back on these variables, which may point to another Docker daemon or to an SSH agent
@@ -61,7 +60,6 @@ def engine_environment() -> dict[str, str]:
     ours = [BIN, VENV / "bin", *[_SSH_WRAPPER] * bool(shutil.which("ssh"))]
     path = os.pathsep.join([*map(str, ours), os.environ.get("PATH", os.defpath)])
     common = {
-        **import_path(),
         **proxy_variables(os.environ),
         "PATH": path,
         "HOME": str(Path.home()),  # the Docker provider's SSH options refer to it

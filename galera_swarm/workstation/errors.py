@@ -3,6 +3,8 @@
 from collections.abc import Sequence
 from contextlib import suppress
 
+_WITH_OWN_ERRORS = ("galera_swarm.cli.operations.", "components.", "providers.", "galera_swarm.settings.")
+
 
 class ToolError(Exception):
     """Setup or a Pulumi run cannot continue. `remedy` is a command line that helps, if there is one."""
@@ -36,7 +38,7 @@ def explained(error: Exception) -> ToolError:
     if isinstance(error, PermissionError):
         return of_another_user(error)
     # Each package has its own error classes, and importing them all here would slow every command down.
-    if type(error).__module__.partition(".")[0] in ("operations", "components", "providers", "settings"):
+    if type(error).__module__.startswith(_WITH_OWN_ERRORS):
         return ToolError(str(error))
     import tempfile
     import traceback

@@ -33,4 +33,4 @@ if TYPE_CHECKING:
     )
     from providers.galera.user_provider import DatabaseUser, DatabaseUserArgs, DatabaseUserProvider, Grant
 else:
-    __getattr__ = lazy.exports(__file__)
+    __getattr__ = lazy.exports(__name__)

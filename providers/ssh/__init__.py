@@ -22,4 +22,4 @@ from providers.ssh.target import SshInputs, Target
 if TYPE_CHECKING:
     from providers.ssh.host_key import HostKey, HostKeyArgs, HostKeyProvider
 else:
-    __getattr__ = lazy.exports(__file__)
+    __getattr__ = lazy.exports(__name__)

@@ -23,4 +23,4 @@ if TYPE_CHECKING:
     from providers.swarm.silence import SILENT_ARE_GONE, SILENT_VARIABLE, silent_are_gone
     from providers.swarm.task_count import TaskCount, TaskCountArgs, TaskCountProvider
 else:
-    __getattr__ = lazy.exports(__file__)
+    __getattr__ = lazy.exports(__name__)

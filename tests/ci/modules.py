@@ -15,6 +15,10 @@ SHIFTS = 43
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
 STACK_MINUTES = {"spine": 3, "services": 5, "front": 2, "address": 3}
+_PARENTS = {
+    **dict.fromkeys(("launcher", "sandbox", "services", "settings", "workstation"), "galera_swarm/"),
+    **dict.fromkeys(("client", "commands", "operations", "status"), "galera_swarm/cli/"),
+}
 
 
 @dataclass(frozen=True)
@@ -24,7 +28,8 @@ class Module:
     name: its path below tests/e2e, without `test_` and `.py`.
     minutes: its usual duration with `long` tests, beside another module, without a shared stack's own time.
     shift: when the rotation runs it.
-    covers: path prefixes of the code that it is a main test of, separated by spaces.
+    covers: path prefixes of the code that it is a main test of, separated by spaces. Those in the package
+        leave out `galera_swarm/` and `galera_swarm/cli/`.
     stack: the shared stack that it uses. Such modules run in one pytest process.
     alone: it needs a quiet machine or takes the sandbox down, so nothing runs beside it.
     """
@@ -44,7 +49,7 @@ class Module:
 
     @property
     def prefixes(self) -> tuple[str, ...]:
-        return (self.path, *self.covers.split())
+        return (self.path, *(_PARENTS.get(path.split("/")[0], "") + path for path in self.covers.split()))
 
 
 def _members(*scripts: str) -> str:
@@ -436,13 +441,17 @@ MODULES = (
     ),
     Module("readme_elsewhere", 40, 39, "README.md tests/e2e/fresh_machine.py", alone=True),
     Module(
-        "install", 7, 13, "galera_swarm/ workstation/install/ pyproject.toml docs/tutorial/quick", alone=True
+        "install",
+        7,
+        13,
+        "launcher/ workstation/install/ hatch_build.py pyproject.toml docs/tutorial/quick",
+        alone=True,
     ),
     Module(
         "make",
         12,
         16,
-        "Makefile tools/ operations/deploy/ operations/lifecycle/ commands/ sandbox/cli/",
+        "Makefile tools/ workstation/ operations/deploy/ operations/lifecycle/ commands/ sandbox/cli/",
         alone=True,
     ),
 )

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from galera_swarm.launcher import pin
-from galera_swarm.launcher.carried import own_files
+from galera_swarm.launcher.carried import MODULES, own_files
 from tests.e2e.cloud import answers, docker
 from tests.e2e.stack import ROOT
 from tests.unit.launcher.repository import tree
@@ -74,7 +74,7 @@ def command(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_nothing_of_a_used_checkout_is_in_the_wheel(wheel: Path) -> None:
     with zipfile.ZipFile(wheel) as archive:
         top_level = {name.split("/")[0].partition("-")[0] for name in archive.namelist()}
-        assert top_level == {"galera_swarm", "galera_swarm_proxy.pth"}
+        assert top_level == {*MODULES, "galera_swarm_proxy.pth"}
         assert [name for name in archive.namelist() if SECRET.encode() in archive.read(name)] == []
 
 
@@ -119,9 +119,9 @@ def test_a_colleague_gets_the_pinned_version_from_the_project_alone(command: Pat
     run("make", "venv", cwd=project)
     pinned = str(pin.pinned(project)).split("-")[1]
     assert run(".venv/bin/galera-swarm", "--version", cwd=project) == f"galera-swarm {pinned}\n"
-    pieces = "import galera_swarm.pieces, components; print(components.__file__)"
-    assert run(".venv/bin/python", "-c", pieces, cwd=project).startswith(str(project / ".venv"))
-    assert run(command, "run", "python", "-c", pieces, cwd=project).startswith(str(project / pin.UNPACKED))
+    code = "import components; print(components.__file__)"
+    for python in ((".venv/bin/python",), (command, "run", "python")):
+        assert run(*python, "-c", code, cwd=project).startswith(str(project / ".venv"))
     assert "no file had to change" in run(command, "update", cwd=project)
 
 

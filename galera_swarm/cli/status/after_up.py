@@ -1,4 +1,4 @@
-"""`python -m galera_swarm.cli.status.after_up STACK DEVICE [--now]`: prints the status that ends `up`, as JSON.
+"""A program that takes `STACK DEVICE [--now]`, and prints the status that ends `up`, as JSON.
 
 `up` runs this as a child process. DEVICE describes its terminal, in JSON. Without `--now`, this waits for
 members that are about to be Synced, and for their addresses to serve.

@@ -5,5 +5,4 @@ PINNED := $(shell $(PYTHON) tools/run --source)
 ifeq ($(PINNED),)
 $(error the pinned galera-swarm cannot be used; the reason is above)
 endif
-export PYTHONPATH := $(CURDIR)/$(PINNED)$(if $(PYTHONPATH),:$(PYTHONPATH))
 include $(PINNED)/Makefile

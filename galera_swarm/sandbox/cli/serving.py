@@ -30,6 +30,7 @@ from galera_swarm.sandbox.nodes.layout import (
 )
 from galera_swarm.sandbox.nodes.probe import choose_profile
 from galera_swarm.sandbox.nodes.progress import Progress
+from galera_swarm.workstation.checkout import IS_THIN
 
 START_SECONDS = 30.0
 STOP_SECONDS = 20.0
@@ -69,7 +70,7 @@ def revision() -> str:
     """Return a short hash of the sandbox's code, to detect an API process that runs older code."""
     package = Path(__file__).resolve().parents[1]
     digest = hashlib.sha256(content_hash(SOURCES / "node").encode())
-    if package.parent == (checkout_layout().checkout / ".tools" / "galera-swarm").resolve():
+    if IS_THIN:
         # Restart after `galera-swarm convert`: the code is the same, but its old image sources are gone.
         digest.update(b"pinned")
     for path in sorted(package.rglob("*.py")):
@@ -114,7 +115,9 @@ def _checkout_served_by(pid: int) -> Path | None:
         directory = (process / "cwd").resolve()
     except OSError:
         return None
-    return directory if words[1:4] == ["-m", "galera_swarm.sandbox", "serve"] else None
+    # An API that was started before an update has to be stopped too. Up to 0.7.0, its module was `sandbox`.
+    is_api = any(words[1:4] == ["-m", module, "serve"] for module in ("galera_swarm.sandbox", "sandbox"))
+    return directory if is_api else None
 
 
 def _shares_our_network(process: Path) -> bool:

@@ -154,7 +154,8 @@ def release_of(os_code: str) -> Release:
 def content_hash(directory: Path) -> str:
     """Return a short hash of every file below the directory, with its path and whether it is executable."""
     digest = hashlib.sha256()
-    for path in sorted(each for each in directory.rglob("*") if each.is_file()):
+    # pip compiles the Python files of the images too.
+    for path in sorted(each for each in directory.rglob("*") if each.is_file() and each.suffix != ".pyc"):
         executable = bool(path.stat().st_mode & 0o100)
         digest.update(f"{path.relative_to(directory)}\0{executable}\0{path.stat().st_size}\0".encode())
         digest.update(path.read_bytes())

@@ -5,9 +5,10 @@ checkout's path, so that a sandbox can be found and removed even after its state
 """
 
 import hashlib
-import os
 from dataclasses import dataclass
 from pathlib import Path
+
+from galera_swarm.workstation.checkout import ROOT
 
 SANDBOX_LABEL = "galera-swarm.sandbox"
 CHECKOUT_LABEL = "galera-swarm.checkout"
@@ -149,13 +150,8 @@ def label_of(sandbox_id: str) -> str:
 
 
 def checkout_layout() -> Layout:
-    """Return the layout of the project that uses this code, like `project_of` in workstation/checkout.py."""
-    if program := os.environ.get("GALERA_SWARM_PROGRAM"):
-        return layout_of(Path(program))
-    source = Path(__file__).absolute().parents[3]
-    # A copy of our code with a `.pin` file is installed below its project, which has `.galera-swarm`.
-    above = source.parents if (source / ".pin").exists() else ()
-    return layout_of(next((place for place in above if (place / ".galera-swarm").is_dir()), source).resolve())
+    """Return the layout of the project that uses this code."""
+    return layout_of(ROOT)
 
 
 def layout_of(checkout: Path) -> Layout:

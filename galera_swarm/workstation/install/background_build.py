@@ -8,7 +8,7 @@ import threading
 from collections.abc import Iterable
 from types import TracebackType
 
-from galera_swarm.workstation.checkout import ROOT, import_path
+from galera_swarm.workstation.checkout import ROOT
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.install.steps import Step
 from galera_swarm.workstation.progress import print_message
@@ -49,7 +49,6 @@ class BackgroundBuild:
             self._process = subprocess.Popen(
                 _command([name for name in _ORDER if name in self.undone]),
                 cwd=ROOT,
-                env={**os.environ, **import_path()},
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT,
@@ -85,13 +84,8 @@ class BackgroundBuild:
 
 
 def _command(names: Iterable[str]) -> list[str]:
-    return [
-        sys.executable,
-        "-m",
-        "galera_swarm.workstation.setup",
-        "--quiet",
-        *(f"--only={name}" for name in names),
-    ]
+    only = [f"--only={name}" for name in names]
+    return [sys.executable, "-m", "galera_swarm.workstation.setup", "--quiet", *only]
 
 
 def _print_lines(lines: Iterable[str]) -> None:

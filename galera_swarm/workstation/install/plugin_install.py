@@ -1,6 +1,6 @@
 """The setup step that installs Pulumi's plugins `docker` and `command` into the project's PULUMI_HOME.
 
-Where no download site can be reached, or on request, it installs the substitutes from workstation/plugins.
+Where no download site can be reached, or on request, it installs our substitutes for them.
 """
 
 import shlex
@@ -100,7 +100,7 @@ def _build_docker(version: str) -> None:
 
 
 def _wrap_command() -> None:
-    """Write the script by which Pulumi starts the plugin, a Python program in this checkout."""
+    """Write the script by which Pulumi starts the plugin, a Python program of ours."""
     directory = BUILT_PLUGINS / "command"
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)

@@ -9,7 +9,17 @@ from contextlib import redirect_stdout
 from importlib.util import find_spec
 
 from galera_swarm.suitable_python import MINIMUM, NEWEST_KNOWN, for_packages
-from galera_swarm.workstation.checkout import CONSTRAINTS, IS_OWN_PROGRAM, IS_THIN, REQUIREMENTS, ROOT, VENV
+from galera_swarm.workstation.checkout import (
+    CODE,
+    CONSTRAINTS,
+    IS_IN_THE_WHEEL,
+    IS_OWN_PROGRAM,
+    IS_THIN,
+    REQUIREMENTS,
+    ROOT,
+    SOURCE,
+    VENV,
+)
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.install import packages
 from galera_swarm.workstation.install.steps import Step, fingerprint, logged, perform
@@ -30,8 +40,12 @@ def step() -> Step:
 
 def enter() -> None:
     """Start this program again in `.venv`, unless it runs there or the packages are missing."""
+    if not _is_installed():
+        return
+    if IS_IN_THE_WHEEL:
+        _install_the_pin()
     python = str(VENV / "bin" / "python")
-    if _is_installed() and sys.executable != python and not VENV.samefile(sys.prefix):
+    if IS_IN_THE_WHEEL or (sys.executable != python and not VENV.samefile(sys.prefix)):
         os.environ.pop("PYTHONHOME", None)
         sys.stdout.flush()
         os.execv(python, [python, *sys.orig_argv[1:]])  # noqa: S606
@@ -45,7 +59,37 @@ def install_and_enter(*, update: bool) -> None:
     enter()
 
 
+def _install_the_pin() -> None:
+    """Make `.venv` hold the version that a thin project pins, as after `git pull`. This needs no PyPI."""
+    wheel = (SOURCE / ".pin").read_text()
+    record = f"lib/*/site-packages/{wheel.replace('-py3-none-any.whl', '.dist-info/RECORD')}"
+
+    def install() -> str:
+        logged("venv", *_pip(), "--no-index", "--no-deps", "--force-reinstall", str(CODE))
+        return wheel
+
+    pin = Step(
+        name="pin",
+        what="the pinned galera-swarm into .venv",
+        usual_seconds=10,
+        key=lambda: wheel,
+        present=lambda: any(VENV.glob(record)),
+        run=install,
+    )
+    try:
+        with redirect_stdout(sys.stderr):
+            perform([] if pin.present() else [pin])
+    except ToolError as exc:
+        sys.exit(f"galera-swarm: {exc}")
+
+
+def _pip() -> tuple[str, ...]:
+    return (str(VENV / "bin" / "python"), "-m", "pip", "install", "--disable-pip-version-check")
+
+
 def _is_installed() -> bool:
+    if IS_THIN and not (VENV / "bin" / "galera-swarm").exists():
+        return False
     is_complete = any(VENV.glob("lib/*/site-packages/pulumi_command-*"))  # pip installs it last
     return is_complete and (VENV / "bin" / "python").exists() and _fits_its_python()
 
@@ -68,12 +112,11 @@ def _fits_its_python() -> bool:
 def _install() -> str:
     if not _usable():
         _create()
-    install = (str(VENV / "bin" / "python"), "-m", "pip", "install", "--disable-pip-version-check")
     # Upgrade pip first: the one that comes with Python 3.11 takes twice as long.
-    logged("venv", *install, "--constraint", str(REQUIREMENTS[0]), "pip")
+    logged("venv", *_pip(), "--constraint", str(REQUIREMENTS[0]), "pip")
     # The program's file includes the constraints. A pin is a path relative to the project.
     try:
-        logged("venv", *install, *(f"--requirement={file}" for file in REQUIREMENTS), cwd=ROOT)
+        logged("venv", *_pip(), *(f"--requirement={file}" for file in REQUIREMENTS), cwd=ROOT)
     except ToolError as exc:
         known = range(MINIMUM[1], NEWEST_KNOWN[1] + 1)
         if any((VENV / "lib" / f"python3.{minor}").exists() for minor in known):

@@ -121,7 +121,9 @@ class Agents:
                 f"--volume={of.prefix}-tools:/opt/restic",
             ),
             *(
+                # The source of releases up to 0.7.0 imports it by the first path.
                 f"--volume={self.services}/agent_common:/opt/services/agent_common:ro",
+                f"--volume={self.services}/agent_common:/opt/galera_swarm/services/agent_common:ro",
                 "--env=PYTHONPATH=/opt",
             ),
             *(f"--volume={of.scratch}/secrets:/run/secrets:ro", f"--volume={of.scratch}/store:/store"),

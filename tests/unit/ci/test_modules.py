@@ -40,7 +40,12 @@ def test_a_shift_leaves_time_for_changed_code(shift: int) -> None:
 def test_every_package_of_the_program_is_covered() -> None:
     prefixes = tuple(prefix for module in MODULES for prefix in module.prefixes)
     apart = {"bench", "tests"}
-    packages = {file.parent.name for file in ROOT.glob("*/__init__.py")} - apart
+    files = [
+        file
+        for above in ("", "galera_swarm/", "galera_swarm/cli/")
+        for file in ROOT.glob(f"{above}*/__init__.py")
+    ]
+    packages = {str(file.parent.relative_to(ROOT)) for file in files} - apart
     services = {
         f"galera_swarm/services/{directory.name}"
         for directory in (ROOT / "galera_swarm" / "services").iterdir()

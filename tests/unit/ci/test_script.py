@@ -20,7 +20,7 @@ FAKE_PYTEST = """echo "$*" >>calls
 case "$*" in *"$FAILS"*) echo 'E   assert 6 < 5'; echo '== 1 failed, 1 error in 1.00s =='; exit 1 ;; esac
 echo '== 1 passed in 1.00s =='
 """
-FAKE_PYTHON = f"""[ "$2" != sandbox ] || {{ echo "$*" >>calls; exit; }}
+FAKE_PYTHON = f"""[ "$2" != galera_swarm.sandbox ] || {{ echo "$*" >>calls; exit; }}
 exec {sys.executable} "$@"
 """
 CHANGED = "tests/e2e/galera_service/test_events.py"
@@ -42,7 +42,7 @@ def checkout(tmp_path: Path) -> Path:
     shutil.copy(ROOT / ".gitignore", tmp_path)
     program(tmp_path / "galera_swarm/services/galera/events/events.sh", "")
     identity = ("-c", "user.name=t", "-c", "user.email=t@example.com", "-c", "commit.gpgSign=false")
-    for words in (("init", "-q"), ("add", "services"), (*identity, "commit", "-qm", "events")):
+    for words in (("init", "-q"), ("add", "galera_swarm"), (*identity, "commit", "-qm", "events")):
         subprocess.run(["git", *words], cwd=tmp_path, check=True)
     program(tmp_path / "packaged/make", FAKE_MAKE)
     program(tmp_path / "tools/run", FAKE_PYTEST)
@@ -202,7 +202,7 @@ def test_a_complete_run_repeats_only_what_has_not_passed_on_the_same_source(chec
 def test_a_selection_that_matches_no_test_fails(tmp_path, target, status_of_recovery, succeeds) -> None:
     """The real Makefile, with a fake pytest that selects nothing (status 5) in all parts but one."""
     shutil.copy(ROOT / "Makefile", tmp_path)
-    (tmp_path / "galera_swarm").mkdir()
+    (tmp_path / "hatch_build.py").touch()
     program(tmp_path / "tools/setup", "")
     program(tmp_path / "tools/run", f"case $5 in *recovery.py) exit {status_of_recovery} ;; esac; exit 5")
     command = ["make", target, "E2E=-k name", "PYTHON=true"]

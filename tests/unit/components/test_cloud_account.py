@@ -7,8 +7,7 @@ from typing import Any
 import pulumi
 import pytest
 
-import components.stack
-import galera_swarm.settings as settings
+import components.public
 from components import cloud_account
 from components.cloud_account import CLOUD_ACCOUNT
 from components.image_tags import IMAGE_TAGS
@@ -74,8 +73,8 @@ def test_the_program_asks_before_it_deploys(monkeypatch: pytest.MonkeyPatch) -> 
         return "the settings"
 
     monkeypatch.setattr(pulumi, "get_stack", lambda: "dev")
-    monkeypatch.setattr(settings, "load", load)
-    monkeypatch.setattr(components.stack, "deploy", lambda given, **_: deployed.append(given))
+    monkeypatch.setattr(components.public, "load", load)
+    monkeypatch.setattr(components.public, "deploy", lambda given, **_: deployed.append(given))
     runpy.run_path(str(ROOT / "__main__.py"))
     assert deployed == ["the settings"]
 

@@ -5,19 +5,9 @@ from pathlib import Path
 
 import pytest
 
-MAKEFILE = """\
-up: python ## bring it up (RAW=1: the full output)
-promote: ## make a member Primary (MEMBER=name, YES=1)
-ifneq ($(wildcard galera_swarm),)
-lint: ## style
-else
-lint: ; exit 1
-endif
-setup: ## everything
-"""
 FILES = {
     ".gitignore": "# local\n.secrets/\n__pycache__/\nbench/results/\n",
-    "Makefile": MAKEFILE,
+    "Makefile": "up:\n",
     "Pulumi.dev.yaml": "config: {}\n",
     "Pulumi.prod.yaml.example": "config: {}\n",
     "Pulumi.yaml": "name: galera-swarm\ntemplate:\n  description: a database\n\n  quickstart: up\nmain: .\n",
@@ -25,9 +15,11 @@ FILES = {
     "components/old.py": "old = 1\n",
     "components/stack.py": "one = 1\n",
     "docs/galera.md": "# Galera\n",
+    "galera_swarm/__init__.py": "",
     "requirements.txt": "# ours\npulumi==3.256.0\n",
     "tests/test_it.py": "",
-    "tools/checkout.py": "def project_of(source): ...\n",
+    "tools/checkout.py": "",
+    "tools/cli": "import os, sys\nprint(os.getcwd(), *sys.argv[1:], sep='|')\n",
     "tools/run": "#!/bin/sh\n",
 }
 

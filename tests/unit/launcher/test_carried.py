@@ -18,7 +18,7 @@ LOCAL: dict[str, str | None] = {
     "Pulumi.prod.yaml": "apiKey: hush",
     "components/notes.txt": "hush",
     "components/__pycache__/stack.cpython-311.pyc": "",
-    "services/id_rsa": "hush",
+    "galera_swarm/services/id_rsa": "hush",
     ".env": "hush",
 }
 OF_A_PROJECT = sorted(set(FILES) - {"tests/test_it.py"})
@@ -30,7 +30,7 @@ LEFT_THERE = frozenset(
         ".github",
         ".shellcheckrc",
         "bench",
-        "galera_swarm",
+        "hatch_build.py",
         "mkdocs.yml",
         "pyproject.toml",
         "requirements-dev.txt",
@@ -59,6 +59,13 @@ def test_an_archive_gives_all_but_what_is_ignored(tmp_path: Path) -> None:
     )
     assert carried.project_files(tmp_path) == OF_A_PROJECT
     assert "bench/results/a" not in carried.own_files(tmp_path)
+
+
+def test_an_installed_package_gives_the_same_project_as_its_checkout(tmp_path: Path) -> None:
+    checkout = clone(tmp_path / "checkout")
+    put(tmp_path / "site", {carried.place_in_a_wheel(path): FILES[path] for path in OF_A_PROJECT})
+    put(tmp_path / "site", {"components/__pycache__/stack.pyc": "", "pulumi/__init__.py": ""})
+    assert carried.program(tmp_path / "site/galera_swarm/project", "db") == carried.program(checkout, "db")
 
 
 def test_missing_git_is_reported_with_a_remedy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -96,7 +103,7 @@ def test_a_name_is_found_as_people_write_it(tmp_path: Path, line: str) -> None:
 
 
 def test_the_command_can_be_read_by_an_old_python() -> None:
-    files = list((ROOT / "galera_swarm").glob("*.py"))
+    files = [*(ROOT / "galera_swarm").glob("*.py"), *(ROOT / "galera_swarm" / "launcher").glob("*.py")]
     assert shutil.which("git")
     for file in files:
         ast.parse(file.read_text(), str(file), feature_version=(3, 9))

@@ -1,8 +1,9 @@
-"""The installed command: running a project's make targets, help, and the remedy for each bad input."""
+"""The installed command: starting a project's commands, help, and the remedy for each bad input."""
 
 import errno
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -11,10 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from galera_swarm.launcher import carried, command_line, completion, projects, record, renewal
+from galera_swarm.launcher import carried, command_line, projects, record, renewal
 from galera_swarm.launcher.command_line import main
 from galera_swarm.launcher.errors import CommandError
-from galera_swarm.launcher.make_commands import commands
 from tests.unit.launcher.repository import FILES, put
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -68,13 +68,6 @@ def test_new_takes_a_fresh_repository_for_empty(here: Path) -> None:
         (["new", "my db"], "is a project already", "cd '{here}/my db' && galera-swarm update"),
         (["new", "x", "--name", "a/b"], "'a/b' cannot be a project's name", "galera-swarm new x --name db"),
         (["up"], "is not in a galera-swarm project", "galera-swarm new db && cd db"),
-        (["-C", "my db", "upp"], "there is no command upp", "galera-swarm --help"),
-        (
-            ["-C", "my db", "up", "--fast"],
-            "up does not know --fast; it knows --raw, --stack name",
-            "up --help",
-        ),
-        (["-C", "my db", "up", "--stack"], "--stack needs a value", "galera-swarm up --stack name"),
         (["-C", "nowhere", "up"], "nowhere: No such file or directory", ""),
     ],
 )
@@ -109,11 +102,11 @@ def test_an_interrupted_new_is_resumed(here: Path, monkeypatch: pytest.MonkeyPat
 
 
 def test_a_file_that_was_lost_comes_back(project: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    (project / "Makefile").unlink()
+    (project / "tools" / "cli").unlink()
     assert main(["up"]) == 1
-    assert "has no Makefile any more\n  to fix it:  galera-swarm update" in output(capsys)
+    assert re.search(r"tools/cli is missing.*\n  to fix it:  galera-swarm update", output(capsys))
     assert main(["update"]) == 0
-    assert (project / "Makefile").read_text() == FILES["Makefile"]
+    assert (project / "tools" / "cli").read_text() == FILES["tools/cli"]
 
 
 def test_a_half_updated_program_is_not_run(project: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -124,17 +117,7 @@ def test_a_half_updated_program_is_not_run(project: Path, capsys: pytest.Capture
     assert "to version 2.0.0 was interrupted" in output(capsys)
 
 
-def test_missing_make_is_reported(project: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("PATH", str(project))
-    with pytest.raises(CommandError, match="apt-get install make"):
-        command_line._run(["up"])
-
-
-def test_a_command_runs_make_in_the_project_with_its_values_as_they_are(project: Path) -> None:
-    put(
-        project,
-        {"Makefile": 'STACK ?= dev\nup: ## x (FILE=name, RAW=1)\n\t@echo "$$PWD|$(STACK)|$$FILE|$(RAW)"\n'},
-    )
+def test_a_command_runs_in_the_project_with_its_values_as_they_are(project: Path) -> None:
     (project / "docs").mkdir(exist_ok=True)
     words = ["up", "--stack", "prod", "--raw", "FILE=a $b 'c'"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
@@ -146,33 +129,20 @@ def test_a_command_runs_make_in_the_project_with_its_values_as_they_are(project:
         text=True,
         check=True,
     )
-    assert done.stdout == f"{project}|prod|a $b 'c'|1\n"
+    assert done.stdout == f"{project}|up|--stack|prod|--raw|FILE=a $b 'c'\n"
 
 
-def test_help_shows_make_variables_as_options(project: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_help_lists_the_own_commands_and_those_of_the_project(
+    project: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert main(["--help"]) == 0
     overview = output(capsys)
-    assert "  up                 bring it up (--raw: the full output)\n" in overview
-    assert "lint" not in overview
-    assert main(["promote", "--help"]) == 0
-    shown = output(capsys)
-    assert shown.startswith("usage: galera-swarm promote [--member name] [--yes] [--stack name]\n")
-    assert "(--member name, --yes)" in shown
+    assert f"  new                {command_line.OWN['new']}\n" in overview
+    assert f"{project}|--help\n" in overview
     assert main([]) == 2
     for own in command_line.OWN:
         with pytest.raises(SystemExit, match="0"):
             main([own, "--help"])
-
-
-def test_help_is_there_before_the_first_project(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["up", "--help"]) == 0
-    assert output(capsys).startswith("usage: galera-swarm up ")
-
-
-def test_every_command_of_the_real_makefile_is_there_with_the_words_of_make_help() -> None:
-    listed = subprocess.run(["make", "help"], cwd=ROOT, capture_output=True, text=True, check=True).stdout
-    for target in commands(ROOT).values():
-        assert f"  make {target.name:16} {target.words}\n" in listed
 
 
 def test_make_help_needs_only_programs_that_macos_has(tmp_path: Path) -> None:
@@ -272,32 +242,3 @@ def test_update_is_refused_while_pulumi_runs(project: Path, tmp_path: Path) -> N
 def test_a_stale_lock_does_not_block_update(project: Path, host: str, pid: int) -> None:
     locked(project, pid, host)
     projects.update(project, "1.2.0", dry_run=False, back=False)
-
-
-@pytest.mark.parametrize(
-    ("words", "expected"),
-    [
-        (["u"], ["up\tbring it up (--raw: the full output)", f"update\t{command_line.OWN['update']}"]),
-        (["up", "--"], ["--raw", "--stack\tname"]),
-        (["up", "--stack", ""], ["dev"]),
-        (["completion", "f"], ["fish"]),
-        (["new", ""], []),
-        (["-C", "..", "upd"], [f"update\t{command_line.OWN['update']}"]),
-    ],
-)
-def test_completion_offers_what_can_come_next(project: Path, words: list[str], expected: list[str]) -> None:
-    assert sorted(completion.candidates(words, command_line.OWN)) == expected
-
-
-def test_bash_completes(project: Path, tmp_path: Path) -> None:
-    put(
-        tmp_path,
-        {"bin/galera-swarm": f'#!/bin/sh\nPYTHONPATH={ROOT} exec {sys.executable} -m galera_swarm "$@"\n'},
-    )
-    asking = (
-        f'PATH="{tmp_path}/bin:$PATH"; eval "$(galera-swarm completion bash)"'
-        "; COMP_WORDS=(galera-swarm promote --m) COMP_CWORD=2"
-        '; _galera_swarm; printf "%s\\n" "${COMPREPLY[@]}"'
-    )
-    done = subprocess.run(["bash", "-c", asking], cwd=project, capture_output=True, text=True, check=True)
-    assert done.stdout == "--member\n"

@@ -82,7 +82,7 @@ def test_an_update_follows_the_version_and_keeps_what_was_changed(project: Proje
         "__main__.py": "deploy(better=True)\n",
         "components/stack.py": "two = 2\n",
         "components/old.py": None,
-        "services/new": "#!/bin/sh\n",
+        "galera_swarm/services/new": "#!/bin/sh\n",
     }
     plan = project.bring("2.0.0", changes)
     assert (project.text("__main__.py"), project.text("Pulumi.dev.yaml")) == ("mine()\n", "config: {a: 1}\n")

@@ -46,7 +46,9 @@ def wheel_of(project: Path) -> Path:
 
 
 def runs(project: Path) -> str:
-    return (pin.source(project) / "components" / "stack.py").read_text()
+    """Return a module of the wheel that the project's tools start."""
+    wheel = project / pin.DIRECTORY / (pin.source(project) / pin.MARKER).read_text()
+    return pin.contents(wheel)["components/stack.py"].content.decode()
 
 
 def test_the_pin_is_a_path_and_never_a_name_that_an_index_could_answer(project: Path) -> None:
@@ -59,14 +61,15 @@ def test_the_pin_is_a_path_and_never_a_name_that_an_index_could_answer(project: 
 
 def test_a_newer_package_changes_nothing_until_update(project: Path, installed: Path) -> None:
     assert runs(project) == "one = 1\n"
-    put(installed, {"components/stack.py": "two = 2\n", "components/old.py": None})
+    put(installed, {"components/stack.py": "two = 2\n", "docs/galera.md": None})
+    assert (pin.source(project) / "docs" / "galera.md").exists()
     assert runs(project) == "one = 1\n"
     before = tree(project)
     update(project, "2.0.0", dry_run=True)
     assert tree(project) == before
     update(project, "2.0.0")
     assert runs(project) == "two = 2\n"
-    assert not (pin.source(project) / "components" / "old.py").exists()
+    assert not (pin.source(project) / "docs" / "galera.md").exists()
     assert pin.version_of(wheel_of(project).name) == "2.0.0"
 
 
@@ -100,7 +103,7 @@ def test_an_older_package_does_not_replace_a_newer_pin(project: Path) -> None:
 
 def tamper(wheel: Path) -> None:
     with zipfile.ZipFile(wheel, "a") as archive:
-        archive.writestr("galera_swarm/project/components/more.py", "")
+        archive.writestr("components/more.py", "")
 
 
 @pytest.mark.parametrize(

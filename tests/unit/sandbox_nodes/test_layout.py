@@ -21,7 +21,7 @@ def test_everything_that_is_written_lies_below_the_state_directory(tmp_path: Pat
 
 
 def test_the_checkout_is_the_directory_above_the_package() -> None:
-    assert (checkout_layout().checkout / "sandbox" / "nodes" / "layout.py").is_file()
+    assert (checkout_layout().checkout / "galera_swarm" / "sandbox" / "nodes" / "layout.py").is_file()
 
 
 def test_a_worktree_shares_the_sandbox_that_it_links_to(tmp_path):

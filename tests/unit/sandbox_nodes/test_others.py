@@ -66,15 +66,15 @@ def test_our_own_sandbox_is_left_alone(
     assert "no other checkout" in capsys.readouterr().err
 
 
-@pytest.fixture
-def serving_elsewhere(tmp_path: Path) -> Iterator[subprocess.Popen[bytes]]:
+@pytest.fixture(params=["galera_swarm.sandbox", "sandbox"], ids=["this release", "up to 0.7.0"])
+def serving_elsewhere(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[subprocess.Popen[bytes]]:
     """Yield a process that looks like the API of another checkout."""
-    package = tmp_path / "sandbox"
-    package.mkdir()
-    (package / "__init__.py").touch()
+    package = tmp_path.joinpath(*request.param.split("."))
+    package.mkdir(parents=True)
+    (package.parent / "__init__.py").touch()
     (package / "__main__.py").write_text("import sys; print(flush=True); sys.stdin.read()")
     process = subprocess.Popen(
-        [sys.executable, "-m", "galera_swarm.sandbox", "serve"],
+        [sys.executable, "-m", request.param, "serve"],
         cwd=tmp_path,
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,

@@ -51,7 +51,7 @@ def test_a_starter_continues_in_the_newer_python(tmp_path: Path, name: str) -> N
     assert done.stdout.startswith(f"newer: {starter} --help\nusage: tools/{name}")
 
 
-@pytest.mark.parametrize("name", [*STARTERS, "suitable_python.py"])
+@pytest.mark.parametrize("name", STARTERS)
 def test_without_a_newer_one_the_remedy_is_named(tmp_path: Path, name: str) -> None:
     done = started(tmp_path, str(ROOT / "tools" / name), "--help")
     assert done.returncode == 1
@@ -77,9 +77,16 @@ def test_make_uses_the_newer_one(tmp_path: Path) -> None:
     assert "newer: ./tools/cli check-make up" in done.stdout, done.stderr
 
 
-@pytest.mark.parametrize("name", [*STARTERS, "suitable_python.py", "__init__.py"])
+@pytest.mark.parametrize(
+    "name",
+    [
+        *(f"tools/{name}" for name in (*STARTERS, "cli", "checkout.py")),
+        "galera_swarm/__init__.py",
+        "galera_swarm/suitable_python.py",
+    ],
+)
 def test_an_old_python_can_read_what_runs_before_the_choice(name: str) -> None:
-    ast.parse((ROOT / "tools" / name).read_text(), feature_version=(3, 5))
+    ast.parse((ROOT / name).read_text(), feature_version=(3, 5))
 
 
 def install_packages(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *minors: int) -> None:

@@ -6,7 +6,10 @@ from pathlib import Path
 
 def main() -> None:
     """Serve Pulumi until it exits."""
-    sys.path[0] = str(Path(__file__).resolve().parents[3])
+    sys.path[0] = str(Path(__file__).absolute().parents[2])
+    from checkout import find_code
+
+    find_code()
     from galera_swarm.workstation.plugins.command.server import serve
 
     arguments = [argument for argument in sys.argv[1:] if not argument.startswith("-")]

@@ -112,7 +112,7 @@ class EngineStack:
         return list((exported.get("deployment") or {}).get("resources") or [])
 
     def needs(self) -> list[str]:
-        """Return the stack's images and operating systems, as options for `python -m galera_swarm.sandbox up`.
+        """Return the stack's images and operating systems, as options for `sandbox up`.
 
         Raises ToolError when its configuration has problems.
         """

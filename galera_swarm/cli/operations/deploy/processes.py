@@ -11,7 +11,7 @@ from galera_swarm.workstation.checkout import IS_OWN_PROGRAM, ROOT, VENV
 
 def python(module: str, *words: str) -> list[str]:
     """Return the command line that runs a module in the project's virtual environment."""
-    # With -P, a user's package such as `tools` in the working directory does not hide ours.
+    # With -P, a user's module in the working directory hides none that ours import.
     return [str(VENV / "bin" / "python"), *["-P"] * IS_OWN_PROGRAM, "-m", module, *words]
 
 

@@ -6,7 +6,7 @@ import subprocess
 from urllib.parse import urlsplit
 
 from galera_swarm.cli.operations.deploy.processes import python, supervise
-from galera_swarm.workstation.checkout import SOURCE, STAMPS, stack_config
+from galera_swarm.workstation.checkout import CODE, STAMPS, stack_config
 from galera_swarm.workstation.environment import for_the_sandbox, stack_environment
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.install.steps import fingerprint
@@ -48,7 +48,10 @@ def _containers(*options: str) -> str:
 def _situation(stack: str) -> str:
     """Return a hash of the running containers, and of all that decides which images the stack needs."""
     files = (
-        path for name in ("settings", "sandbox") for path in (SOURCE / name).rglob("*") if path.is_file()
+        path
+        for name in ("settings", "sandbox")
+        for path in (CODE / "galera_swarm" / name).rglob("*")
+        if path.is_file()
     )
     code = sorted(f"{file} {file.stat().st_mtime_ns}" for file in files if file.suffix != ".pyc")
     return fingerprint(_containers(f"--filter=label={LABEL}"), stack_config(stack), *code)

@@ -1,4 +1,4 @@
-"""`python -m galera_swarm.cli.operations.guests left|begin --stack NAME`: a stack's cloud servers that its state lacks.
+"""`left|begin --stack NAME`: a stack's cloud servers that its state lacks.
 
 `begin` works from the config file alone, before there is a state. Pending orders under the stack's host names
 count too. Exit status 0: there are none. 1: the check failed. 3: these are billed, or will be, and `down`

@@ -1,4 +1,4 @@
-"""`python -m galera_swarm.cli.operations.monitoring.during_up STACK`: silences alerts for as long as stdin is open.
+"""A program that takes a stack's name, and silences its alerts for as long as stdin is open.
 
 `galera-swarm up` starts this as a child process (operations/deploy/silence.py) before its first change. It
 writes a line to stdin if it has succeeded; otherwise the silence ends at once.

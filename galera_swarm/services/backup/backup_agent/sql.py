@@ -13,15 +13,8 @@ from functools import partial
 from itertools import chain
 from pathlib import Path
 
-from galera_swarm.services.agent_common.locks import IS_LOCKED
-from galera_swarm.services.agent_common.login import (
-    AGENT_USER,
-    EXTRA_PORT,
-    SESSION,
-    WRITER_ROLE,
-    is_from_server,
-    log_in,
-)
+from galera_swarm.services.agent_common.locks import IS_LOCKED  # isort: skip
+from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT, SESSION, WRITER_ROLE, is_from_server, log_in  # noqa: E501  # fmt: skip  # isort: skip
 
 from .config import Config
 from .errors import BackupError, last_errors

@@ -4,14 +4,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
-from galera_swarm.services.agent_common.events import (
-    DDL,
-    GTID,
-    QUERY,
-    QUERY_COMPRESSED,
-    STANDALONE,
-    read_query,
-)
+from galera_swarm.services.agent_common.events import DDL, GTID, QUERY, QUERY_COMPRESSED, STANDALONE, read_query  # noqa: E501  # fmt: skip  # isort: skip
 from galera_swarm.services.agent_common.gtid import Gtid
 from galera_swarm.services.agent_common.masking import without_secrets
 

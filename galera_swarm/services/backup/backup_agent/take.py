@@ -13,14 +13,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from galera_swarm.services.agent_common.gtid import (
-    Gtid,
-    Position,
-    number_in,
-    parse_gtids,
-    position_of,
-    without,
-)
+from galera_swarm.services.agent_common.gtid import Gtid, Position, number_in, parse_gtids, position_of, without  # noqa: E501  # fmt: skip  # isort: skip
 from galera_swarm.services.agent_common.waiting import wait_for
 
 from . import binlog, peers, skips, stream, tables, timeline

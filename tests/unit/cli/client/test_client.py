@@ -120,6 +120,6 @@ def test_outputs_are_read_from_a_state_file_as_pulumi_prints_them(stack, tmp_pat
 
 @pytest.mark.parametrize("commands", ["shell import logs, sql, ssh", "lifecycle.up import preview"])
 def test_the_quick_commands_load_neither_pulumi_nor_the_settings(commands):
-    code = f"import sys; from operations.{commands}; print(*sys.modules)"
+    code = f"import sys; from galera_swarm.cli.operations.{commands}; print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True).split()
-    assert {"pulumi", "settings", "paramiko"} & set(loaded) == set()
+    assert {"pulumi", "galera_swarm.settings", "paramiko"} & set(loaded) == set()

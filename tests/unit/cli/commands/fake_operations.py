@@ -110,7 +110,7 @@ def _drill(cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
         for name in cluster.servers.values()
     ]
     for name in ("patch.rolling.await_ready", "drill.access.Access"):
-        monkeypatch.setattr(f"operations.{name}", Mock())
+        monkeypatch.setattr(f"galera_swarm.cli.operations.{name}", Mock())
     monkeypatch.setattr("galera_swarm.cli.client.stack.DeployedStack.resources", lambda _: [])
     monkeypatch.setattr("galera_swarm.cli.operations.last_copy.volatile_data", lambda *_: [])
     monkeypatch.setattr("galera_swarm.cli.operations.drill.plan.plan", lambda *_, **__: [Mock(skipped="")])

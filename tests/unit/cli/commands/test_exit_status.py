@@ -166,12 +166,13 @@ def test_every_warning_has_a_reason_not_to_change_the_exit_status():
     found = {
         f"{path.stem}.{getattr(definition, 'name', '')}"
         for package in ("commands", "operations")
-        for path in (SOURCE / package).rglob("*.py")
+        for path in (SOURCE / "galera_swarm" / "cli" / package).rglob("*.py")
         if "warning:" in path.read_text().lower()
         for definition in ast.parse(path.read_text()).body
         for node in ast.walk(definition)
         if isinstance(node, ast.Constant) and re.match(r"(?i)\W*warning:", str(node.value))
     }
+    assert found
     assert found <= WARNINGS.keys(), "if a part of the work is missing, raise PartlyDoneError instead"
 
 

@@ -12,10 +12,10 @@ from galera_swarm.workstation.checkout import ROOT
 
 #: Stands in for Python below make, and prints how the command tree reads the words that it was given.
 FAKE_PYTHON = f"""#!/bin/sh
-case $1 in *suitable_python.py) exit ;; esac
 case $2 in check-make) exec {sys.executable} "$@" ;; esac
 shift
-exec {sys.executable} -c 'import sys; from galera_swarm.cli.commands.tree import parse; print(parse(sys.argv[1:])[1])' "$@"
+exec {sys.executable} -c 'import sys; from galera_swarm.cli.commands.tree import parse
+print(parse(sys.argv[1:])[1])' "$@"
 """
 USERS_MAKEFILE = f"""include {ROOT}/Makefile
 STACK = $(or $(STAGE),dev)

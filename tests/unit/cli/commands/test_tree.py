@@ -13,7 +13,6 @@ from galera_swarm.cli.commands import reference
 from galera_swarm.cli.commands.confirmation import agrees
 from galera_swarm.cli.commands.main import LOCKING, main
 from galera_swarm.cli.commands.tree import COMMANDS, parse
-from galera_swarm.launcher.make_commands import commands as other_targets
 from galera_swarm.workstation.checkout import ROOT
 from galera_swarm.workstation.errors import ToolError
 
@@ -101,7 +100,6 @@ def test_every_command_that_says_so_has_a_make_target_that_is_a_shim():
     assert {name for name in COMMANDS if f"  make {name} " in listed} == {
         name for name, command in COMMANDS.items() if command.is_target
     }
-    assert not COMMANDS.keys() & other_targets(ROOT).keys()
 
 
 @pytest.mark.parametrize("name", COMMANDS)
@@ -112,7 +110,13 @@ def test_every_command_has_help(capsys, name):
 
 
 def test_the_tree_and_the_tools_need_only_the_standard_library():
-    code = "import galera_swarm.cli.commands.main, galera_swarm.workstation.setup, galera_swarm.workstation.run_command, galera_swarm.workstation.print_environment"
+    modules = (
+        "cli.commands.main",
+        "workstation.setup",
+        "workstation.run_command",
+        "workstation.print_environment",
+    )
+    code = "; ".join(f"import galera_swarm.{module}" for module in modules)
     subprocess.run([sys.executable, "-S", "-c", code], cwd=ROOT, check=True)
 
 

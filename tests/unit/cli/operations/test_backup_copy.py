@@ -180,7 +180,7 @@ def test_a_copy_that_lacks_something_is_partly_done(
     monkeypatch.setenv("RESTIC_PASSWORD", "its own")
     fakes = {"Copier": copier, "find_restic": "", "_source": nullcontext(), "archive_now": unarchived}
     for name, result in fakes.items():
-        monkeypatch.setattr(f"operations.backup.copy.{name}", Mock(return_value=result))
+        monkeypatch.setattr(f"galera_swarm.cli.operations.backup.copy.{name}", Mock(return_value=result))
     monkeypatch.setattr("galera_swarm.cli.operations.backup.copy.ask_any", Mock(side_effect=error))
     with pytest.raises(PartlyDoneError, match=f"(?s)can be restored up to.*{missing}"):
         copy_backups({"database": {"clusterName": "galera"}}, [], Backup(), "the stack's", "/copy")

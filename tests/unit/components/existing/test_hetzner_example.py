@@ -1,4 +1,4 @@
-"""examples/hetzner on Pulumi's mocks, in a process of its own, since it imports the package's pieces."""
+"""examples/hetzner on Pulumi's mocks, in a process of its own with its own home directory."""
 
 import json
 import os

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tests.member_scripts import SOURCE
 
-ROOT = SOURCE.parents[1]
+ROOT = SOURCE.parents[2]
 SHELLCHECK = Path(sys.executable).with_name("shellcheck")
 
 

@@ -1,4 +1,4 @@
-"""Hatchling's build hooks, which put a project's files into the wheel. Not used at run time."""
+"""Hatchling's build hooks, which put only the repository's own files into a wheel."""
 
 from __future__ import annotations
 
@@ -10,12 +10,9 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 from hatchling.metadata.plugin.interface import MetadataHookInterface
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+sys.path.insert(0, str(Path(__file__).resolve().parent))
 
-from galera_swarm.launcher import carried, packing, typed_copy
-
-_PACKAGE = "galera_swarm"
-_BUILD_ALONE = "galera_swarm/wheel.py"
+from galera_swarm.launcher import carried, packing
 
 
 class CarriedFiles(BuildHookInterface):  # type: ignore[misc]
@@ -28,10 +25,8 @@ class CarriedFiles(BuildHookInterface):  # type: ignore[misc]
         root = Path(self.root)
         files = {path: path for path in carried.own_files(root)}
         if self.target_name == "wheel":
-            package = [path for path in files if path.startswith(f"{_PACKAGE}/") and path != _BUILD_ALONE]
-            project = {path: f"{_PACKAGE}/project/{path}" for path in carried.project_files(root)}
-            files = {**dict(zip(package, package)), **project}
-            for path, content in {**typed_copy.files(root), **packing.PROXY_EXCEPTION}.items():
+            files = {path: carried.place_in_a_wheel(path) for path in carried.project_files(root)}
+            for path, content in packing.PROXY_EXCEPTION.items():
                 build_data["force_include"][self._write(path, content)] = path
         build_data["force_include"].update({self._source(path): place for path, place in files.items()})
 
