@@ -19,7 +19,7 @@ from datetime import datetime
 from typing import Any
 
 #: The environment variable that requests a step, from every CA that has taken the previous one. `galera-swarm
-#: rotate-authority` sets it (tools/rotate_authority.py).
+#: rotate-authority` sets it (operations/rotation/authority.py).
 STEP_VARIABLE = "GALERA_SWARM_AUTHORITY"
 #: Each step, and the steps that it may follow; "" is a CA that has never been rotated.
 _AFTER: Mapping[str, tuple[str, ...]] = {"trust": ("", "forget"), "use": ("trust",), "forget": ("use",)}

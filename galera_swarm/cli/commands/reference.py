@@ -6,7 +6,7 @@ from galera_swarm.cli.commands.tree import GROUPS, parser_of
 _HEAD = """\
 # Commands
 
-<!-- Generated from commands/ by `make docs`. -->
+<!-- Generated from galera_swarm/cli/commands/ by `make docs`. -->
 
     galera-swarm [-C DIR] COMMAND [OPTION …]
 

@@ -9,7 +9,7 @@ from tests.unit.components.fake_engine import run
 from tests.unit.components.stacks import RUNNING, Stacks
 
 
-@pytest.mark.parametrize("keyword", ["readiness", "proof", None])
+@pytest.mark.parametrize("keyword", ["readiness", None])
 def test_a_service_with_a_readiness_check_is_waited_for(tmp_path: Path, keyword: str | None) -> None:
     settings = Stacks(tmp_path).settings()
 

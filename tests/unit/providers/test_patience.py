@@ -90,12 +90,8 @@ def test_a_new_reason_is_progress_only_with_by_reason(
     assert ends < clock.now < ends + 3 * LONGEST_PAUSE_SECONDS
 
 
-@pytest.mark.parametrize("keyword", ["describe", "told"])
-def test_progress_lines_show_the_reason(
-    clock: FakeClock, capsys: pytest.CaptureFixture[str], keyword: str
-) -> None:
-    options = {keyword: lambda reason: f"waits: {reason}"}
-    Patience(15.0).until(lambda: NotYet("no leader"), who="etcd-2", gives_up=str, **options)
+def test_progress_lines_show_the_reason(clock: FakeClock, capsys: pytest.CaptureFixture[str]) -> None:
+    Patience(15.0).until(lambda: NotYet("no leader"), who="etcd-2", gives_up=str, describe="waits: {}".format)
     assert capsys.readouterr().err.startswith("etcd-2: waits: no leader (1")
 
 

@@ -22,7 +22,7 @@ ORDERED = datetime(2026, 11, 29, 10, 30, tzinfo=UTC)
 def at(monkeypatch: pytest.MonkeyPatch, moment: datetime) -> None:
     """Let it be this moment."""
     for module in ("usage", "views.invoices"):
-        monkeypatch.setattr(f"sandbox.api.{module}.now", lambda: moment)
+        monkeypatch.setattr(f"galera_swarm.sandbox.api.{module}.now", lambda: moment)
 
 
 def backdate(cloud: Cloud, moments: list[datetime]) -> None:
