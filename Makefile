@@ -50,7 +50,7 @@ quoted = '$(subst ','\'',$(1))'
 check-make = $(if $(filter-out STACK PYTHON,$(typed-names))$(word 2,$(MAKECMDGOALS)), \
 	$(PYTHON) $(HERE)tools/cli check-make $@ $(foreach .list,MAKECMDGOALS typed-names MAKEFILE_LIST,$(call quoted,$($(.list)))) &&)
 .PHONY: recover-state test-alert top-queries report
-.PHONY: check doctor patch rejoin drill refresh watch rotate-authority discard force-bootstrap consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup backup-copy
+.PHONY: check doctor patch rejoin drill refresh watch rotate-authority discard force-bootstrap check-consistency cutover recopy resync acknowledge backup backups restore verify-backup backup-copy
 
 up: python ## create or update the stack, and wait until every member is Synced (YES=1, VERBOSE=1)
 	@$(CLI) $(call typed,YES VERBOSE)
@@ -111,8 +111,6 @@ discard: python ## delete the data of a parked member, which then rejoins by SST
 
 force-bootstrap: python ## force a bootstrap from a parked member (MEMBER=name, FORCE=name, YES=1)
 	@$(CLI) $(call given,MEMBER) $(call typed,FORCE YES)
-
-consent: force-bootstrap # its former name
 
 check-consistency: python ## compare schemas, accounts and rows of all members while clients write (SOURCE=1: with the replication source)
 	@$(CLI) $(call typed,SOURCE)

@@ -22,11 +22,10 @@ from galera_swarm.cli.commands.arguments import (
     variables_of,
 )
 from galera_swarm.cli.commands.command import Command
-from galera_swarm.cli.commands.tree import ALIASES, COMMANDS
+from galera_swarm.cli.commands.tree import COMMANDS
 from galera_swarm.workstation.errors import ToolError
 
 _TARGETS = {name: command for name, command in COMMANDS.items() if command.is_target}
-_TARGETS |= {alias: COMMANDS[name] for alias, name in ALIASES.items()}
 #: The variables that limit a destructive command, such as TABLE. Ignoring one would destroy too much.
 _NARROWING = {name for target in _TARGETS.values() if can_destroy(target) for name in variables_of(target)}
 _NARROWING -= NOT_NARROWING

@@ -72,7 +72,7 @@ COMMANDS = (
     Command(
         name="force-bootstrap",
         summary="Force a bootstrap from a parked member",
-        details=f"Newer transactions on other members are lost.\n{_CONFIRMS_FIRST}\n`consent` is an alias.",
+        details=f"Newer transactions on other members are lost.\n{_CONFIRMS_FIRST}",
         options=_OPTIONS,
         run=_force_bootstrap,
     ),

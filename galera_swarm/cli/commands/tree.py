@@ -36,8 +36,6 @@ GROUPS: Mapping[str, Sequence[Command]] = {
     "etcd": etcd.COMMANDS,
 }
 COMMANDS = {command.name: command for group in GROUPS.values() for command in group}
-#: Former names of commands. The members' logs still advise `consent`.
-ALIASES = {"consent": "force-bootstrap"}
 
 
 class _Parser(argparse.ArgumentParser):
@@ -66,7 +64,6 @@ def parse(words: Sequence[str]) -> tuple[Command, argparse.Namespace]:
     """
     before = 2 if words[0] in STACK.names else int(words[0].startswith("--stack="))
     name = words[before] if len(words) > before else ""
-    name = ALIASES.get(name, name)
     if name not in COMMANDS:
         message = f"there is no command {name}{arguments.suggestion(name, COMMANDS)}"
         raise ToolError(message if name else "a command is missing", "galera-swarm --help")

@@ -10,7 +10,7 @@ from unittest import mock
 
 import pytest
 
-from galera_swarm.cli.commands.tree import ALIASES, COMMANDS, parse
+from galera_swarm.cli.commands.tree import COMMANDS, parse
 from galera_swarm.launcher import command_line
 from galera_swarm.sandbox.cli.parser import build_parser
 from galera_swarm.workstation.errors import ToolError
@@ -35,7 +35,7 @@ def commands_in(script: str) -> Iterator[list[str]]:
 def printed(markdown: str) -> Iterator[list[str]]:
     for language, block, indented, inline in _CODE.findall(markdown):
         for words in commands_in(block + indented + inline) if language in _SHELL else ():
-            if not inline or len(words) > 1 or words[0] not in (*COMMANDS, *ALIASES, *command_line.OWN):
+            if not inline or len(words) > 1 or words[0] not in (*COMMANDS, *command_line.OWN):
                 yield words  # a sentence may name a command without its arguments
 
 

@@ -100,7 +100,7 @@ _rule_park_without_last_view() { # VIEW REQUIRED
         local until="a member that knows it answers, a member becomes Primary"
         _verdict park no-last-view \
             "no reachable member knows the last Primary view, so any member may hold newer transactions" \
-            "$until, or \`galera-swarm consent\` forces a bootstrap from $(_position_of "$self")"
+            "$until, or \`galera-swarm force-bootstrap\` forces a bootstrap from $(_position_of "$self")"
     fi
 }
 

@@ -67,7 +67,11 @@ def make(tmp_path):
         (["down"], {"FORCE": "1", "KEPT": "1", "YES": "1"}, "yes=False, force=False, kept=False"),
         (["discard"], {"FORCE": "galera-1"}, "force=''"),
         (["force-bootstrap", "FORCE=galera-2"], {}, "force='galera-2'"),
-        (["consent", "MEMBER=galera-2", "YES=1"], {"FORCE": "a"}, "member='galera-2', force='', yes=True"),
+        (
+            ["force-bootstrap", "MEMBER=galera-2", "YES=1"],
+            {"FORCE": "a"},
+            "member='galera-2', force='', yes=True",
+        ),
         (
             ["etcd-restore", "FILE=my file", "STACK=prod"],
             {},

@@ -73,8 +73,8 @@ def test_a_variable_that_only_make_would_read_does_not_mean_everything(monkeypat
     assert parse([command, "--table", "shop.t"])[1].table == ["shop.t"]
 
 
-def test_consent_is_force_bootstrap_and_takes_the_lock():
-    command, options = parse(["--stack", "prod", "consent", "--member", "galera-2"])
+def test_force_bootstrap_takes_the_lock():
+    command, options = parse(["--stack", "prod", "force-bootstrap", "--member", "galera-2"])
     assert (command.name, options.stack, options.member) == ("force-bootstrap", "prod", "galera-2")
     assert command.name in LOCKING
 

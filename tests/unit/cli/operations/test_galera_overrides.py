@@ -182,7 +182,7 @@ def test_an_override_without_effect_is_an_error(
     monkeypatch.setattr(DeployedStack, "outputs", lambda _: OUTPUTS)
     assert main(["force-bootstrap", "--yes"], enter=False) == 1
     assert "force-bootstrap: galera-1 did not act on it: the word was taken back" in capsys.readouterr().err
-    assert main(["consent", "--member", "a", "--force", "b"], enter=False) == 1
+    assert main(["force-bootstrap", "--member", "a", "--force", "b"], enter=False) == 1
     assert "name the same member" in capsys.readouterr().err
 
 
