@@ -83,7 +83,7 @@ def command(provision_seconds: float) -> list[str]:
     return [
         sys.executable,
         "-m",
-        "sandbox",
+        "galera_swarm.sandbox",
         "serve",
         f"--provision-seconds={provision_seconds:g}",
         f"--revision={revision()}",
