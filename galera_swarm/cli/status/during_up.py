@@ -1,4 +1,4 @@
-"""`python -m galera_swarm.cli.status.during_up STACK`: says when the database stops accepting writes, and when it resumes.
+"""Says when the database stops accepting writes, and when it resumes.
 
 `up` runs this as a child process from its first change on. It ends when its stdin does.
 """
