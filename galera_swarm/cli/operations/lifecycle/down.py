@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
+from galera_swarm.cli.client.stack import DeployedStack
 from galera_swarm.cli.client.state_file import state_directory
 from galera_swarm.cli.operations.deploy import swarm_runs
 from galera_swarm.cli.operations.deploy.docker_objects import NO_SUCH_OBJECT
@@ -19,7 +20,7 @@ from galera_swarm.cli.operations.deploy.sandbox import has_plain_servers, sandbo
 from galera_swarm.cli.operations.deploy.stack_config import DIRECTORY
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.guests.left import WHAT_TO_DO, left
-from galera_swarm.cli.operations.lifecycle import kept_data
+from galera_swarm.cli.operations.lifecycle import kept_data, protection
 from galera_swarm.cli.operations.lifecycle.exclusive import changing
 from galera_swarm.cli.operations.lifecycle.other_services import name_other_services
 from galera_swarm.cli.operations.lifecycle.teardown import remove_services_at_once
@@ -176,15 +177,9 @@ def _destroy(
 
     announce: marks other workstations' states as outdated; must be called before the first change.
     """
-    urns = {
-        resource["urn"].split("::")[-1]: resource["urn"] for resource in resources if resource.get("protect")
-    }
-    # This resource is protected together with the servers (components/safeguards.py).
-    guard = urns.pop("destroy-guard", None)
-    if protected := sorted(urns):
-        message = f"servers.protect keeps {', '.join(protected)} from being deleted; nothing was changed"
-        remedy = f"set servers.protect to false, run galera-swarm up --stack {stack.name}, then down again"
-        raise ToolError(message, remedy)
+    if protected := [resource["urn"] for resource in resources if resource.get("protect")]:
+        config = DeployedStack(stack.name, stack.environment).config(stack.config_options())
+        protection.refuse_deletion(stack.name, protected, config.get("servers", {}))
     if resources:
         if stack.local:
             # The servers must run to leave the swarm gracefully, and after a reboot they do not.
@@ -199,8 +194,8 @@ def _destroy(
             )
         confirm()
         announce()
-        if guard:  # the `up` that lifted the servers' protection failed before its end
-            stack.ask("state", "unprotect", guard, "--yes", "--stack", stack.name)
+        if protected:
+            stack.ask("state", "unprotect", "--all", "--yes", "--stack", stack.name)
         if keeps_data:
             kept_data.keep_passwords(stack)
         print_message(f"Destroying stack {stack.name}")

@@ -57,7 +57,7 @@ class FakeStack:
 
     def resources(self) -> list[dict[str, Any]]:
         root = {"urn": "dev", "type": "pulumi:pulumi:Stack", "outputs": self.given}
-        protected = [{"urn": f"urn::{name}", "type": "a:b:C", "protect": True} for name in self.kept]
+        protected = [{"urn": urn, "type": "a:b:C", "protect": True} for urn in self.kept]
         return [root, *protected, *self.further] if self.number else []
 
     def config_options(self) -> list[str]:
@@ -121,6 +121,7 @@ def playing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **facts: Any) -> It
         "galera_swarm.cli.operations.repair.drift._SETTLING_SECONDS", facts.get("settling", 0)
     )
     monkeypatch.setattr(down, "left", stack.left)
+    monkeypatch.setattr(down.DeployedStack, "config", lambda *_: {"servers": facts.get("servers", {})})
     monkeypatch.setattr(up, "chosen", lambda *_: [])
     monkeypatch.setattr(up, "perform", lambda _steps: log.append("setup"))
     monkeypatch.setattr(down, "has_plain_servers", lambda: facts.get("plain", False))

@@ -84,15 +84,46 @@ def test_a_failed_destroy_keeps_the_sandbox_and_names_the_remedy(
     assert "down --force --stack dev" in capsys.readouterr().err
 
 
+GUARD = "urn::galera-swarm:stack:Record$pulumi-python:dynamic/stack:DestroyGuard::destroy-guard"
+SERVERS = [f"urn::galera-swarm:server:Server$softlayer:VirtualGuest::{name}" for name in ("db-2", "db-1")]
+
+
+@pytest.mark.parametrize(
+    "servers", [{}, {"protect": True}, {"protect": False, "overrides": {"db-1": {"protect": True}}}]
+)
 def test_protected_servers_are_named_with_the_remedy_and_nothing_is_touched(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str], servers: dict
 ) -> None:
-    with playing(monkeypatch, tmp_path, protected=["db-2", "db-1"]) as log:
+    with playing(monkeypatch, tmp_path, protected=[GUARD, *SERVERS], servers=servers) as log:
         assert main(["down"]) == 1
     assert log == ["recover"]
     output = capsys.readouterr().err
     assert "servers.protect keeps db-1, db-2" in output
-    assert "set servers.protect to false, run galera-swarm up --stack dev, then down again" in output
+    assert "set servers.protect to false" in output
+
+
+def test_lifting_the_protection_needs_no_up(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    with playing(monkeypatch, tmp_path, protected=[GUARD, *SERVERS], servers={"protect": False}) as log:
+        assert main(["down"]) == 0
+    assert log[:5] == ["recover", "sandbox up", "state unprotect dev", "refresh", "destroy"]
+
+
+def test_the_protection_stays_if_down_is_not_confirmed(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    with playing(monkeypatch, tmp_path, local=False, protected=SERVERS, servers={"protect": False}) as log:
+        assert main(["down", "--stack", "prod"]) != 0
+    assert log == ["recover"]
+
+
+def test_a_resource_that_the_users_program_protects_stays_protected(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    protected = [*SERVERS, "urn::aws:s3/bucket:Bucket::photos"]
+    with playing(monkeypatch, tmp_path, protected=protected, servers={"protect": False}) as log:
+        assert main(["down"]) == 1
+    assert log == ["recover"]
+    assert "photos must not be deleted" in capsys.readouterr().err
 
 
 def write_state(root: Path, stack: str, **latest: Any) -> None:
@@ -267,9 +298,9 @@ def test_the_sandbox_stays_for_its_plain_servers(monkeypatch: pytest.MonkeyPatch
 def test_a_protection_that_a_failed_up_has_lifted_stops_nothing(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    with playing(monkeypatch, tmp_path, protected=["destroy-guard"]) as log:
+    with playing(monkeypatch, tmp_path, protected=[GUARD]) as log:
         assert main(["down"]) == 0
-    assert log.index("state unprotect urn::destroy-guard dev") < log.index("destroy")
+    assert log.index("state unprotect dev") < log.index("destroy")
 
 
 @pytest.mark.parametrize("kind", CHECKS)
