@@ -10,12 +10,12 @@ from pulumi.runtime.rpc import deserialize_properties, is_rpc_secret, unwrap_rpc
 from pulumi.runtime.settings import get_monitor
 
 from galera_swarm.settings import changes, default_tls, existing, running, site_privileges, stored
+from galera_swarm.settings.spread import GUEST
 
 STACK = "pulumi:pulumi:Stack"
 _READ_STATE = "pulumi:pulumi:readStackResourceOutputs"
-_GUEST = "pulumi-python:dynamic/softlayer:VirtualGuest"
 #: The types whose outputs are read, here or by another module.
-_RESOURCE_TYPES = {STACK, _GUEST, "pulumi-python:dynamic/ssh:HostKey", changes.RECORD}.union(
+_RESOURCE_TYPES = {STACK, GUEST, "pulumi-python:dynamic/ssh:HostKey", changes.RECORD}.union(
     running.RESOURCE_TYPES,
     default_tls.RESOURCE_TYPES,
     existing.RESOURCE_TYPES,
@@ -61,7 +61,7 @@ def first_name(resources: Sequence[Mapping[str, Any]]) -> str:
     servers = [
         resource["outputs"]
         for resource in resources
-        if resource["type"] in {_GUEST, *existing.RESOURCE_TYPES}
+        if resource["type"] in {GUEST, *existing.RESOURCE_TYPES}
     ]
     return next(
         (str(server.get("mark") or server.get("stack", "")).rpartition(":")[2] for server in servers), ""

@@ -23,6 +23,7 @@ from galera_swarm.settings import (
     running,
     site_privileges,
     sizing,
+    spread,
 )
 from galera_swarm.settings.checks import Check
 from galera_swarm.settings.checks.backup import UNSEEN_PASSWORD
@@ -77,6 +78,7 @@ def load(
         privileges=site_privileges.deployed(deployed),  # those of WordPress's database account
         fixed=sizing.runs_fixed(deployed),  # whether `database.autoSize` is off
         fast=failure_detection.runs_fast(deployed),  # whether `database.failureDetection` is `fast`
+        in_group=spread.deployed(deployed),
         bootstrapped=running.is_bootstrapped(deployed),
     )
     if isinstance(parsed, list):  # the problems, instead of `Settings`

@@ -19,6 +19,7 @@ from galera_swarm.settings import (
     running,
     site_privileges,
     sizing,
+    spread,
 )
 from galera_swarm.settings.model import Settings, StackConfig
 from galera_swarm.settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
@@ -43,6 +44,7 @@ def parse(
     fast: bool = False,
     bootstrapped: bool = False,
     privileges: Sequence[str] = (),
+    in_group: Mapping[str, bool] | None = None,
     today: date | None = None,
 ) -> Settings | list[Problem]:
     """Validate a whole configuration, reading nothing but the files that it names.
@@ -55,11 +57,13 @@ def parse(
     (`running.py`), its members' `tls` (`default_tls.py`), the server of `prometheus`, the `records` of
     existing servers, WordPress's `privileges`, and whether members run without segments (`unaware`) or
     derived sizes (`fixed`), or with `fast` failure detection, and whether the cluster is `bootstrapped`.
+    in_group: whether each ordered server is in a placement group (`spread.py`).
     """
     given, encrypted = _plain_values(raw)
     from_environment = _take_credentials(given, environ or {}, encrypted)
     shape = read_shape(given)
-    config, kept = running.kept(existing.in_order(shape.config, records or {}), images or {})
+    config = spread.settled(shape.config, in_group or {})
+    config, kept = running.kept(existing.in_order(config, records or {}), images or {})
     config, without_tls = default_tls.settled(running.kept_in_place(config, prometheus), tls)
     config = sizing.kept(datacenters.kept(config, unaware=unaware), fixed=fixed)
     config = failure_detection.kept(config, fast=fast)

@@ -18,6 +18,7 @@ from galera_swarm.settings import (
     running,
     site_privileges,
     sizing,
+    spread,
     stack_file,
 )
 from galera_swarm.settings.backup_scope import outside_backups
@@ -79,6 +80,7 @@ def checked(
         privileges=site_privileges.deployed(deployed or ()),
         fixed=sizing.runs_fixed(deployed or ()),
         fast=failure_detection.runs_fast(deployed or ()),
+        in_group=spread.deployed(deployed or ()),
         bootstrapped=running.is_bootstrapped(deployed or ()),
     )
     problems = outcome if isinstance(outcome, list) else list(outcome.warnings)

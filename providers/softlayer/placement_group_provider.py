@@ -85,7 +85,7 @@ class PlacementGroupProvider(CloudProvider):
         try:
             found = find_or_create(api, "creating it", SERVICE, find, template)
         except RefusedError as exc:
-            message = f"{exc}; without servers.spread none is needed"
+            message = f"{exc}; with servers.spread: false none is needed"
             raise RefusedError(message) from exc
         return CreateResult(str(int(found["id"])), self._outs(props, found))
 

@@ -72,7 +72,7 @@ def test_a_group_lies_behind_the_router_of_its_servers_vlan(
 
 
 def test_a_place_without_groups_is_refused_before_anything_is_ordered(cloud: RunningCloud) -> None:
-    with pytest.raises(RefusedError, match=r"for VLAN 1200071 in tor04.*without servers\.spread"):
+    with pytest.raises(RefusedError, match=r"for VLAN 1200071 in tor04.*servers\.spread: false"):
         configured(PlacementGroupProvider).create(props(cloud, datacenter="tor04", vlan_id=1200071.0))
 
 
@@ -81,7 +81,7 @@ def test_a_datacenter_that_has_none_now_is_a_refusal(cloud: RunningCloud) -> Non
         "Backend router bcr01a.tor01 is not available for use by this placement group because of a service."
     )
     cloud.fault(method="createObject", kind="fault", code="SoftLayer_Exception", message=message, times=0)
-    with pytest.raises(RefusedError, match=r"bcr01a\.tor01 is not available.*without servers\.spread"):
+    with pytest.raises(RefusedError, match=r"bcr01a\.tor01 is not available.*servers\.spread: false"):
         configured(PlacementGroupProvider).create(props(cloud))
 
 

@@ -9,7 +9,7 @@ GROUP = "pulumi-python:dynamic/softlayer:PlacementGroup"
 SPREAD = {"servers.count": 5, "servers.spread": True}
 
 
-def test_nobody_gets_a_group_who_did_not_ask(stacks: Stacks) -> None:
+def test_the_sandbox_has_no_groups_by_default(stacks: Stacks) -> None:
     engine = stacks.first(3)
     assert engine.of_type(GROUP) == []
     assert not {"spread_group", "placement_group_id"} & {*engine[GUEST, "db-1"].plain}
@@ -49,3 +49,9 @@ def test_one_server_at_a_time_is_ordered_again_into_its_group(stacks: Stacks, pr
         {"servers.overrides.db-2.spread": True}, previous=stacks.first(3), preview=preview
     )
     assert [guest.operation for guest in after.of_type(GUEST)] == ["same", "replace", "same"]
+
+
+@pytest.mark.parametrize("preview", [False, True])
+def test_servers_stay_in_their_groups_without_the_key(stacks: Stacks, preview: bool) -> None:
+    after = stacks.deployed({"servers.count": 5}, previous=stacks.deployed(SPREAD), preview=preview)
+    assert {guest.operation for guest in after.of_type(GUEST, GROUP)} == {"same"}

@@ -104,3 +104,30 @@ def test_a_partly_spread_stack_is_warned_of_the_other_servers() -> None:
     (problem,) = sound(spoil({"servers.overrides": own})).warnings
     assert (problem.key, problem.severity) == ("servers.spread", "warning")
     assert "db-1, db-2, db-3" in problem.text
+
+
+SANDBOX = {"cloud.endpoint": "http://127.0.0.1:18080/xmlrpc/v3.1"}
+
+
+@pytest.mark.parametrize(
+    ("changes", "deployed", "in_groups"),
+    [
+        pytest.param({}, {}, "123", id="new"),
+        pytest.param({"servers.spread": False}, {}, "", id="switched off"),
+        pytest.param({"servers.fallbackDatacenters": ["tor04"]}, {}, "", id="may move"),
+        pytest.param(SANDBOX, {}, "", id="sandbox"),
+        pytest.param({}, {"db-1": False, "db-2": False}, "", id="runs without"),
+        pytest.param({}, {"db-1": True, "db-2": True}, "123", id="runs with"),
+        pytest.param(
+            {"servers.overrides.db-1.spread": True}, {"db-1": True, "db-2": False}, "1", id="one has moved"
+        ),
+        pytest.param(
+            {"servers.overrides.db-1.spread": False}, {"db-1": False, "db-2": True}, "23", id="one stays out"
+        ),
+    ],
+)
+def test_a_new_stack_is_spread_and_a_running_one_stays_as_it_is(
+    changes: dict[str, Any], deployed: dict[str, bool], in_groups: str
+) -> None:
+    servers = sound(spoil(changes), in_group=deployed).servers
+    assert "".join(str(server.number) for server in servers if server.spread_group) == in_groups
