@@ -79,7 +79,7 @@ class BalancerPlan:
     max_connections: int = 2000
     site: SitePlan | None = None
     image: str = ""
-    reader_balance: str = "leastconn"
+    reader_balance: str = "source"
     wan: bool = False
     client_address: bool = False
     tolerant: bool = False

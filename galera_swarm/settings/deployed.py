@@ -59,9 +59,7 @@ def deployed_resources() -> list[dict[str, Any]]:
 def first_name(resources: Sequence[Mapping[str, Any]]) -> str:
     """Return the name under which the stack ordered or claimed its servers; empty without servers."""
     servers = [
-        resource["outputs"]
-        for resource in resources
-        if resource["type"] in {GUEST, *existing.RESOURCE_TYPES}
+        resource["outputs"] for resource in resources if resource["type"] in {GUEST, *existing.RESOURCE_TYPES}
     ]
     return next(
         (str(server.get("mark") or server.get("stack", "")).rpartition(":")[2] for server in servers), ""

@@ -60,7 +60,7 @@ REACHING: Mapping[str, Mapping[str, Any]] = {
         "readerPort": 6547,
         "statsPort": 8405,
         "maxConnections": 500,
-        "readerBalance": "source",
+        "readerBalance": "leastconn",
         "clientAddress": True,
         "statsPassword": "tried-in-a-running-stack",
     },

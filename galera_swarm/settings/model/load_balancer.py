@@ -38,8 +38,9 @@ class LoadBalancer(Service):
     virtual_ip: str | None = None
     """An unused private IPv4 address that moves to a server with a healthy load balancer."""
 
-    reader_balance: Literal["leastconn", "source"] = "leastconn"
-    """How the reader port picks a member. `source` keeps each client host on one, so cancelling works."""
+    reader_balance: Literal["leastconn", "source"] = "source"
+    """How the reader port picks a member. `source` keeps each client host on one. `leastconn` spreads its
+    connections, so a cancelled query may be another session's."""
 
     client_address: bool = False
     """Pass each client's address to the members, by the PROXY protocol. A user's `host` then has to match the

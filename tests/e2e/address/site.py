@@ -92,7 +92,7 @@ def deployed(name: str, keys: Path, **more: Any) -> Iterator[Site]:
         "cloud__sshKeyFile": str(keys / "ed25519"),
         "servers__hostnamePrefix": name,
         "host__trustedSubnets": ["10.141.0.0/24"],
-        "loadBalancer": {"enabled": True, "virtualIp": ADDRESS, "readerBalance": "source"},
+        "loadBalancer": {"enabled": True, "virtualIp": ADDRESS},
     }
     try:
         with temporary_stack(name, ROOT, **changes | more) as stack:

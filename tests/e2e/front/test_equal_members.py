@@ -22,7 +22,8 @@ _WHO = "SELECT @@wsrep_node_name"
 def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
     bring_images(LoadBalancer().image)
     directory = tmp_path_factory.mktemp("equal-front")
-    with deployed("equal-front", directory, "172.16.107.0/24", loadBalancer__enabled=True) as made:
+    balancers = {"enabled": True, "readerBalance": "leastconn"}
+    with deployed("equal-front", directory, "172.16.107.0/24", loadBalancer=balancers) as made:
         yield made
 
 

@@ -35,7 +35,9 @@ def outputs(stack: Stack) -> dict[str, Any]:
     return stack.outputs()
 
 
-def test_every_server_leads_to_the_same_writer_and_to_every_reader(outputs: dict[str, Any]) -> None:
+def test_every_server_leads_to_the_same_writer_and_keeps_a_host_on_one_reader(
+    outputs: dict[str, Any],
+) -> None:
     password = outputs["databaseRootPassword"]
     assert len(balancer_ports(outputs, "writer")) == len(balancer_ports(outputs, "reader")) == 3
     await_condition("one writer", lambda: len(writers(outputs)) == 1, timeout=20)
@@ -47,7 +49,7 @@ def test_every_server_leads_to_the_same_writer_and_to_every_reader(outputs: dict
                 cursor.execute("SELECT @@wsrep_node_name")
                 members.add(str(cursor.fetchall()[0][0]))
             connection.close()
-        assert members == {"galera-1", "galera-2", "galera-3"}
+        assert len(members) == 1
 
 
 def test_the_statistics_page_needs_its_password_and_shows_only_the_members(

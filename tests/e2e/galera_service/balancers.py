@@ -50,6 +50,7 @@ class Balancers:
             members_name=peers,
             members=3,
             image=IMAGE,
+            reader_balance="leastconn",  # so that one host sees which members are in the pool
             wan=segment is not None,
             client_address=client_address,
             tolerant=set(DEFAULT_TIMEOUTS) <= set(self.members.settings),

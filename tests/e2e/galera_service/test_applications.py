@@ -190,7 +190,7 @@ def test_a_dump_through_the_reader_port_stops_neither_writes_nor_readers(
 
 @pytest.mark.parametrize("port", [WRITER_PORT, READER_PORT])
 def test_mydumper(balancers: Balancers, port: int, tmp_path: Path) -> None:
-    """Its connections must all reach one member, as they do with `readerBalance: source`.
+    """Its connections must all reach one member, as they do by default.
 
     This release sends no program name, so the members cannot exempt it from wsrep_sync_wait.
     """

@@ -23,6 +23,7 @@ from tests.e2e.stack import ROOT, Stack, await_condition, dev_config
 
 _SETTINGS = {
     "loadBalancer.enabled": True,
+    "loadBalancer.readerBalance": "leastconn",  # all clients are on one host, and must read from every member
     "monitoring.enabled": True,
     "backup.enabled": True,
     "backup.passwordStored": True,
