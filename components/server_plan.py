@@ -11,7 +11,7 @@ from components.host import DiskPlan, EnginePlan, ExistingPlan, FirewallPlan, Ho
 from components.host.images import RegistryAccount
 from galera_swarm.settings import Server, Settings
 from galera_swarm.settings.model.host import DataDisk
-from galera_swarm.settings.ports import ports_of, swarm_ports
+from galera_swarm.settings.ports import peer_ports, ports_of
 from providers.softlayer import VirtualGuestArgs, mark_of
 from providers.softlayer.guest_inputs import GuestInputs, has_local_disks
 from providers.stateless import changed
@@ -100,7 +100,7 @@ def host_plan(settings: Settings, server: Server) -> HostPlan:
             ),
             restrict_private=bool(host.trusted_subnets),
             trusted_subnets=host.trusted_subnets,
-            swarm_ports=tuple(str(port) for port in swarm_ports(settings.config)),
+            closed_ports=tuple(str(port) for port in peer_ports(settings.config, server.name)),
         ),
         encrypted_overlay=settings.network.encrypted,
         existing=_existing_plan(settings, server),
@@ -120,11 +120,13 @@ def registry_accounts(settings: Settings) -> list[RegistryAccount]:
 def _existing_plan(settings: Settings, server: Server) -> ExistingPlan | None:
     if server.existing is None:
         return None
-    ports = ports_of(settings.config, server.name)
+    closed = peer_ports(settings.config, server.name)
     return ExistingPlan(
         user=server.existing.user,
-        peer_ports=tuple(str(port) for port in ports if not port.for_clients),
-        client_ports=tuple(str(port) for port in ports if port.for_clients),
+        peer_ports=tuple(str(port) for port in closed),
+        client_ports=tuple(
+            str(port) for port in ports_of(settings.config, server.name) if port not in closed
+        ),
     )
 
 

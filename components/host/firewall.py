@@ -77,7 +77,7 @@ def firewall_program(plan: FirewallPlan, facts: HostFacts, existing: ExistingPla
         **(
             _own_ports_only(plan, facts, existing)
             if existing
-            else {"swarm_ports": " ".join(plan.swarm_ports)}
+            else {"closed_ports": " ".join(plan.closed_ports)}
         ),
     }
     return "\n".join(

@@ -75,7 +75,7 @@ class FirewallPlan:
     Each pair in `public_sources` opens a further port to one IPv4 network.
     The private interface stays open, unless `restrict_private`: then only `trusted_subnets` reach it, apart
     from SSH. The ports that sshd listens on are always added to `ssh_ports` on the host itself.
-    `swarm_ports`, as "2377/tcp", answer only the stack's servers, once `SwarmPeers` has listed them.
+    `closed_ports`, as "2377/tcp", answer only the stack's servers, once `SwarmPeers` has listed them.
     """
 
     enabled: bool = True
@@ -84,7 +84,7 @@ class FirewallPlan:
     public_sources: tuple[tuple[int, str], ...] = ()
     restrict_private: bool = False
     trusted_subnets: tuple[str, ...] = ()
-    swarm_ports: tuple[str, ...] = ()
+    closed_ports: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)

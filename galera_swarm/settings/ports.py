@@ -58,3 +58,18 @@ def ports_of(config: StackConfig, server: str) -> list[OpenPort]:
             protocols = ("tcp", "udp") if key in _ALSO_UDP else ("tcp",)
             found += [OpenPort(number=port, protocol=protocol, key=key) for protocol in protocols]
     return found
+
+
+def peer_ports(config: StackConfig, server: str) -> list[OpenPort]:
+    """Return the server's ports that answer only the stack's servers.
+
+    Aerospike has no login, so its port is one of them until the user names the networks of its clients.
+    """
+    host = config.host
+    public = {entry.port for entry in host.public_ports}
+    return [
+        port
+        for port in ports_of(config, server)
+        if not port.for_clients
+        or (port.key == "aerospike.port" and not host.trusted_subnets and port.number not in public)
+    ]

@@ -66,11 +66,13 @@ def _neighbour() -> Iterator[Namespaces]:
             network.close()
 
 
-def only_published_ports_answer(outputs: dict[str, Any], *, public: Collection[int] = ()) -> set[str]:
+def only_published_ports_answer(
+    outputs: dict[str, Any], *, public: Collection[int] = (), closed: Collection[int] = ()
+) -> set[str]:
     """Probes every port of every container and server, from both networks. Returns what runs in the
     containers, such as `galera` for `galera-1`.
 
-    public: the published ports that also answer on the public network.
+    public: the published ports that also answer on the public network. closed: those that answer only peers.
     """
     services: set[str] = set()
     with _neighbour() as network:
@@ -91,5 +93,5 @@ def only_published_ports_answer(outputs: dict[str, Any], *, public: Collection[i
                 if address == server["publicIp"]:
                     assert ports == {22, *public}, where
                 else:
-                    assert ports >= published, where
+                    assert ports & published == published - set(closed), where
     return services

@@ -68,16 +68,19 @@ source_rules() {
   [ "$command" != iptables ] || for pair in $public_sources; do echo "-s ${pair#*:} -p tcp $1 ${pair%:*}"; done
 }
 
-# swarm_ports, written as 2377/tcp, answer only the servers in $state/swarm-peers, a NAME ADDRESS on each line. A new server
+# closed_ports, written as 2377/tcp, answer only the servers in $state/swarm-peers, a NAME ADDRESS on each line. A new server
 # gets that file before it joins the swarm. One that is already a node must not shut its peers out while it waits for the file.
 swarm_rules() {
   echo ':GALERA-SWARM-PEERS - [0:0]'
   [ "$closes" = yes ] && [ -s "$state/swarm-peers" ] || return 0
-  echo '-A GALERA-SWARM-PEERS -i lo -j RETURN'
+  for interface in lo $container_bridges; do echo "-A GALERA-SWARM-PEERS -i $interface -j RETURN"; done
   echo '-A GALERA-SWARM-PEERS -m conntrack --ctdir REPLY -j RETURN'
   [ "$command" != iptables ] || awk '{ print "-A GALERA-SWARM-PEERS -s " $2 " -j RETURN" }' "$state/swarm-peers"
   echo '-A GALERA-SWARM-PEERS -j DROP'
-  for port in $swarm_ports; do echo "-A GALERA-SWARM-INPUT -p ${port#*/} --dport ${port%/*} -j GALERA-SWARM-PEERS"; done
+  for port in $closed_ports; do
+    echo "-A GALERA-SWARM-INPUT -p ${port#*/} --dport ${port%/*} -j GALERA-SWARM-PEERS"
+    echo "-A GALERA-SWARM-DOCKER -p ${port#*/} -m conntrack --ctstate DNAT --ctorigdstport ${port%/*} -j GALERA-SWARM-PEERS"
+  done
 }
 
 # Old jumps go and the new one comes first, within the transaction.
@@ -93,7 +96,7 @@ rules_for() {
   echo ':GALERA-SWARM-DOCKER - [0:0]'
   echo ':GALERA-SWARM-ROUTED - [0:0]'
   "$command" -w 10 -S DOCKER-USER >/dev/null 2>&1 || echo ':DOCKER-USER - [0:0]'
-  [ -z "${swarm_ports:-}" ] || swarm_rules
+  [ -z "${closed_ports:-}" ] || swarm_rules
   [ "$closes" = no ] || container_rules
   if [ -n "$public" ]; then
     { input_rules "$stateless"

@@ -25,9 +25,14 @@ port_rules() {
   trusted_sources | let_pass GALERA-SWARM-INPUT "$private"
   for port in $client_ports; do echo "-A GALERA-SWARM-INPUT -p ${port#*/} --dport ${port%/*} -j DROP"; done
   pass_own GALERA-SWARM-DOCKER
+  drop_published "$peer_ports"
   source_rules '-m conntrack --ctstate DNAT --ctorigdstport' | let_pass GALERA-SWARM-DOCKER +
   trusted_sources | let_pass GALERA-SWARM-DOCKER "$private"
-  for port in $client_ports; do
+  drop_published "$client_ports"
+}
+
+drop_published() {
+  for port in $1; do
     echo "-A GALERA-SWARM-DOCKER -o docker_gwbridge -p ${port#*/} -m conntrack --ctstate DNAT --ctorigdstport ${port%/*} -j DROP"
   done
 }
@@ -53,7 +58,9 @@ table_rules() {
   echo 'chain forward { type filter hook forward priority -1'
   echo 'oifname != "docker_gwbridge" accept; iifname "docker_gwbridge" accept'
   echo 'ct direction original ct status & dnat == 0 drop'
-  echo 'jump own; jump trusted'
+  echo 'jump own'
+  for port in $peer_ports; do echo "meta l4proto ${port#*/} ct original proto-dst ${port%/*} drop"; done
+  echo 'jump trusted'
   for port in $client_ports; do echo "meta l4proto ${port#*/} ct original proto-dst ${port%/*} drop"; done
   echo '}'
   echo '}'

@@ -37,6 +37,7 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
     changes: dict[str, Any] = {
         "servers__hostnamePrefix": NAME,
         "servers__count": 4,
+        "host__trustedSubnets": ["10.141.0.0/24"],
         "database__members": 1,
         "database__users": [],
         "database__databases": [],
@@ -51,7 +52,7 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
 
 
 def info(host: str, *commands: str) -> dict[str, str]:
-    """Answers of the node at an address, as any client on the private network gets them."""
+    """Answers of the node at an address, as a client in a trusted subnet gets them."""
     with socket.create_connection((host, 3000), timeout=5) as stream:
         return {key: checked(key, value) for key, value in ask(stream, *commands).items()}
 

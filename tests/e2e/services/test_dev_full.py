@@ -78,7 +78,9 @@ def test_neighbours_reach_only_published_ports(outputs: dict[str, Any]) -> None:
     wanted = {"etcd", "load-balancer", "wordpress"}
     wanted |= {REACHING[section]["clusterName"] for section in ("database", "aerospike")}
     site = REACHING["wordpress"]["port"]
-    assert only_published_ports_answer(outputs, public=[site]) >= wanted
+    assert (
+        only_published_ports_answer(outputs, public=[site], closed=[REACHING["aerospike"]["port"]]) >= wanted
+    )
 
 
 def test_a_second_preview_and_one_after_refresh_show_no_change(stack: Stack, outputs: dict[str, Any]) -> None:

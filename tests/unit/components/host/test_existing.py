@@ -71,15 +71,22 @@ def host(tmp_path_factory: pytest.TempPathFactory) -> Iterator[FakeHost]:
     made.close()
 
 
-def apply_only(host: FakeHost, plan: FirewallPlan, tool: str) -> None:
+def apply_only(host: FakeHost, plan: FirewallPlan, tool: str, existing: ExistingPlan = EXISTING) -> None:
     """Leaves one tool's rules. firewalld empties those of iptables, and some servers have no nft."""
-    host.apply(plan, existing=EXISTING)
+    host.apply(plan, existing=existing)
     if tool == "iptables":
         host.run("host", "nft delete table inet galera-swarm || true")
     elif shutil.which("nft"):
         host.run("host", "iptables -F; iptables -X")
     else:
         pytest.skip("needs nft")
+
+
+@pytest.mark.parametrize("alone", ["iptables", "nft"])
+def test_a_containers_published_port_can_be_for_peers_only(host: FakeHost, alone: str) -> None:
+    apply_only(host, FirewallPlan(), alone, replace(EXISTING, peer_ports=("3307/tcp",), client_ports=()))
+    seen = [host.answers("office", PRIVATE, {3307}, source) for source in ("10.9.0.9", "10.8.0.8")]
+    assert seen == [{3307}, set()]
 
 
 @pytest.mark.parametrize(

@@ -12,6 +12,7 @@ from components.host import FirewallPlan
 from components.host.firewall import PROGRAM_PATH
 from components.host.script import STATE_DIR
 from providers.swarm import SwarmPeersProvider, peers_provider
+from tests.unit.components.host.fake_containers import MEMBER, SITE, run_container
 from tests.unit.components.host.fake_host import PRIVATE, PUBLIC, FakeHost, can_make_namespaces
 
 pytestmark = pytest.mark.skipif(
@@ -19,7 +20,7 @@ pytestmark = pytest.mark.skipif(
 )
 
 PORTS, CLIENTS = {2377, 3306}, {3306}
-PLAN = FirewallPlan(swarm_ports=("2377/tcp", "4789/udp"))
+PLAN = FirewallPlan(closed_ports=("2377/tcp", "4789/udp"))
 ONE, OTHER = "10.9.0.9", "10.8.0.8"
 SSH = {"host": "h", "port": 22, "user": "root", "hostKey": "k", "privateKey": "p"}
 
@@ -84,5 +85,16 @@ def test_a_reloaded_server_gets_its_list_again(host: FakeHost) -> None:
 
 def test_without_the_firewall_everybody_is_admitted(host: FakeHost) -> None:
     SwarmPeersProvider().create(props(b=ONE))
-    host.apply(FirewallPlan(enabled=False, swarm_ports=PLAN.swarm_ports))
+    host.apply(FirewallPlan(enabled=False, closed_ports=PLAN.closed_ports))
     assert answering(host) == [PORTS, PORTS]
+
+
+def test_a_containers_published_port_can_be_closed_in_the_same_way(host: FakeHost) -> None:
+    host.run("host", "echo 1 >/proc/sys/net/ipv4/ip_forward")
+    run_container(host, "docker_gwbridge", MEMBER)
+    run_container(host, "br-0123456789ab", SITE)
+    host.apply(FirewallPlan(closed_ports=("3307/tcp",)))
+    SwarmPeersProvider().create(props(b=ONE))
+    seen = [host.answers("office", PRIVATE, {443, 3307}, source) for source in (ONE, OTHER)]
+    assert seen == [{443, 3307}, {443}]
+    assert host.answers(SITE, PRIVATE, {3307}) == {3307}
