@@ -30,7 +30,7 @@ IMAGES["39b5e9bc"] = [
     *("prom/prometheus:v3.13.2", "prom/mysqld-exporter:v0.19.0", "prom/node-exporter:v1.11.1"),
     *("prom/alertmanager:v0.33.1", "python:3.13-slim"),
 ]
-IMAGES["a0a3595c"] = IMAGES["22ad1f6f"] = IMAGES["d777852c"] = IMAGES["39b5e9bc"]
+IMAGES["10775433"] = IMAGES["22ad1f6f"] = IMAGES["d777852c"] = IMAGES["39b5e9bc"]
 #: Resources that are changed in place, if at all.
 NEVER_REPLACED = re.compile(
     r"softlayer:|swarm:Node|index/network:Network|index/volume:Volume|galera:ClusterBirth"
@@ -168,7 +168,7 @@ def restore(stack: Stack, *options: str) -> None:
 
 @pytest.mark.long
 @pytest.mark.usefixtures("running_sandbox")
-@pytest.mark.parametrize("release", ["fdc8343", "fbccfe4", "39b5e9bc", "d777852c", "22ad1f6f", "a0a3595c"])
+@pytest.mark.parametrize("release", ["fdc8343", "fbccfe4", "39b5e9bc", "d777852c", "22ad1f6f", "10775433"])
 def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release: str) -> None:
     with deployed_by(release, tmp_path, "loadBalancer", "backup", "monitoring") as stack:
         outputs = stack.outputs()
