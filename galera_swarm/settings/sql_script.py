@@ -10,6 +10,8 @@ from io import BufferedReader
 from pathlib import Path
 from typing import IO, Final, cast
 
+from galera_swarm.services.agent_common.tokens import tokens
+
 #: Bytes to search for CREATE DATABASE. Limited, because every `up` repeats the search.
 MOST_READ: Final = 32 * 1024 * 1024
 #: Bytes to read for the first statements, or the last.
@@ -21,17 +23,6 @@ _GZIP: Final = b"\x1f\x8b"
 _XZ: Final = b"\xfd7zXZ\x00"
 _CHUNK: Final = 1024 * 1024
 
-# A comment with a version, such as /*!40101 SET … */, counts as text.
-_TOKEN = re.compile(
-    r"""
-    /\*M?!\d* | \*/ | /\*.*?(?:\*/|\Z) | (?:--(?=\s|\Z)|\#)[^\n]*
-    | (?P<text>'(?:[^'\\]|\\.|'')*(?:'|\Z) | "(?:[^"\\]|\\.|"")*(?:"|\Z))
-    | (?P<name>`(?:[^`]|``)*(?:`|\Z))
-    | (?P<word>[^\W\d][\w$]*)
-    | (?P<mark>[;.(\\])
-    """,
-    re.VERBOSE | re.DOTALL,
-)
 #: How many leading words of a statement are examined.
 _WORDS = 10
 _ABOUT_TABLE = re.compile(
@@ -92,13 +83,15 @@ def names_no_database(text: str) -> bool:
 def _beginnings(text: str) -> Iterator[str]:
     """Yield the first words of each statement, as in "DROP TABLE IF EXISTS SHOP . CUSTOMER"."""
     words: list[str] = []
-    for token in _TOKEN.finditer(text):
-        if token["mark"] == ";":
+    for token in tokens(text):
+        if token.is_one_of("'", '"', "`"):  # the text is cut off inside these quotes
+            break
+        if token.is_one_of(";"):
             if len(words) < _WORDS:
                 yield " ".join(words)
             words = []
-        elif token.lastgroup is not None and len(words) < _WORDS:
-            words.append("?" if token["text"] or token["name"] else token[0].upper())
+        elif len(words) < _WORDS and (token.kind != "other" or token.is_one_of(".", "(", "\\")):
+            words.append("?" if token.kind in ("string", "quoted") else token.value.upper())
             if len(words) == _WORDS:
                 yield " ".join(words)
     if len(words) < _WORDS:

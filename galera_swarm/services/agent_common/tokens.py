@@ -40,7 +40,7 @@ def _pattern(sql_mode: str) -> re.Pattern[str]:
     if "MSSQL" in modes:
         quoted.append(r"\[(?>[^\]]++|\]\])*+\]")
     return re.compile(
-        r"[ \t-\r]+|(?P<opening>/\*M?!\d*)|/\*.*?\*/|(?:#|--(?=[\x00- ]|\Z))[^\n]*"
+        r"[ \t-\r]+|(?P<opening>/\*M?!\d*)|/\*.*?(?:\*/|\Z)|(?:#|--(?=[\x00- ]|\Z))[^\n]*"
         f"|(?P<quoted>{'|'.join(quoted)})|(?P<string>{'|'.join(strings)})"
         r"|(?P<word>[\w$\x80-\U0010ffff]+)|(?P<other>@[\w$.]+|.)",
         re.DOTALL,

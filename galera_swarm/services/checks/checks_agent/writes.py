@@ -13,12 +13,13 @@ from threading import Thread
 
 from pymysql import MySQLError
 
+from galera_swarm.services.agent_common.tokens import tokens
+
 from .report import Blockage
 from .samples import FEW_COMMITS, Sample, Session
 
 #: Writes are blocked when none has committed for this many seconds.
 BLOCKED_SECONDS = 15
-_COMMENTS = re.compile(r"(?s)(\s|/\*(?!M?!).*?\*/|(--\s|#)[^\n]*|/\*M?!\d*|\()*")
 _READS = re.compile(r"(?i)(SELECT|SHOW|WITH|DO|CHECKSUM|BACKUP|FLUSH|LOCK)\b")
 _DDL = re.compile(r"(?i)(ALTER|CREATE|DROP|RENAME|TRUNCATE|OPTIMIZE|REPAIR)\b")
 _VALUES = re.compile(r"""(?i)['"]|/\*|--\s|#|\b(VALUES?|0x\w+|\d{6,})\b""")
@@ -152,8 +153,8 @@ def _writers(member: Sample) -> list[Session]:
 
 def _bare(session: Session) -> str:
     """Return the statement without its leading comments and parentheses."""
-    comments = _COMMENTS.match(session.statement)
-    return session.statement[comments.end() if comments else 0 :]
+    first = next((token for token in tokens(session.statement) if not token.is_one_of("(")), None)
+    return session.statement[first.start :] if first else ""
 
 
 def _shown(session: Session) -> str:
