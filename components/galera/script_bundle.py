@@ -5,14 +5,10 @@ would be two fifths of all resources.
 """
 
 import ast
-import re
 from collections.abc import Mapping
 from importlib.util import find_spec
 from pathlib import Path
 from shlex import quote
-
-#: A comment after the import is dropped, so that one for the linters restarts no agent.
-_SHARED_IMPORT = re.compile(r"^( *from )galera_swarm\.(services\..*?)(?:  #.*)?$", re.MULTILINE)
 
 
 class BundleError(ValueError):
@@ -44,13 +40,10 @@ def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
 
 
 def with_shared_code(texts: Mapping[str, str]) -> dict[str, str]:
-    """Return an agent's files with those of services/agent_common, which a container has without the rest of
-    our package: the agent imports them as `services.agent_common`.
-    """
-    package = Path(__file__).resolve().parents[2] / "galera_swarm"
-    paths = (package / "services" / "agent_common").glob("*.py")
-    shared = {path.relative_to(package).as_posix(): path.read_text("utf-8") for path in paths}
-    return {name: _SHARED_IMPORT.sub(r"\1\2", text) for name, text in {**texts, **shared}.items()}
+    """Return an agent's files with those of services/agent_common, the only other part that it imports."""
+    code = Path(__file__).resolve().parents[2]
+    paths = (code / "galera_swarm" / "services" / "agent_common").glob("*.py")
+    return {**texts, **{path.relative_to(code).as_posix(): path.read_text("utf-8") for path in paths}}
 
 
 def without_docstrings(source: str) -> str:
