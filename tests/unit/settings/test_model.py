@@ -126,7 +126,7 @@ def test_a_new_key_is_of_a_kind_that_the_cloud_documents(tmp_path: Path) -> None
 def test_paths_lie_below_the_project(tmp_path: Path) -> None:
     (tmp_path / "init").mkdir()
     for name in ("20.sh", "10.sql", ".hidden"):
-        (tmp_path / "init" / name).touch()
+        (tmp_path / "init" / name).write_text("SELECT 1;\n")
     settings = sound(spoil({"database.initScripts": "init"}), tmp_path)
     assert [path.name for path in settings.init_scripts] == ["10.sql", "20.sh"]
     assert sound(spoil({"cloud.sshKeyFile": "/k"}), tmp_path).ssh_key_path == Path("/k")
