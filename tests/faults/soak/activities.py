@@ -79,9 +79,9 @@ def ddl(scene: Scene, behind: Member | None = None) -> Sign:
         server for server in scene.site.servers() if server.name in {member.hostname for member in members}
     ]
     work = scene.pool.submit(scene.clients.alter_slowly)
-    query = (
-        "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'ALTER TABLE soak_slow%' AND stage > 0"
-    )
+    # A current read would wait for the very statement that it looks for.
+    query = """SET STATEMENT wsrep_sync_wait = 0 FOR
+        SELECT 1 FROM information_schema.processlist WHERE info LIKE 'ALTER TABLE soak_slow%' AND stage > 0"""
     await_condition(
         "the DDL", lambda: work.done() or all(cluster.ask(member, query) for member in members), 180
     )
