@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 import SoftLayer
 
+from galera_swarm.settings.spread import GUEST, deployed
 from providers.softlayer.errors import CloudError, RefusedError
 from providers.softlayer.placement_group_provider import PlacementGroupProvider
 from tests.contract.conftest import RunningCloud
@@ -122,6 +123,17 @@ def test_guests_are_ordered_into_it_and_it_goes_after_them(
     client.call("Virtual_Guest", "deleteObject", id=int(guest.id))
     provider.delete(created.id, created.outs)
     assert shown(client) == []
+
+
+def test_the_state_shows_which_guests_are_in_a_group(cloud: RunningCloud) -> None:
+    group = configured(PlacementGroupProvider).create(props(cloud))
+    inside = guests().create(guest_props(cloud, placement_group_id=float(group.id), spread_group="tor01-1"))
+    outside = guests().create(guest_props(cloud, hostname="db-2"))
+    state = [
+        {"urn": f"urn::{name}", "type": GUEST, "outputs": guests().read(guest.id, guest.outs).outs}
+        for name, guest in (("db-1", inside), ("db-2", outside))
+    ]
+    assert deployed(state) == {"db-1": True, "db-2": False}
 
 
 def test_a_guest_enters_a_group_by_a_new_order_alone(cloud: RunningCloud) -> None:

@@ -49,9 +49,3 @@ def test_one_server_at_a_time_is_ordered_again_into_its_group(stacks: Stacks, pr
         {"servers.overrides.db-2.spread": True}, previous=stacks.first(3), preview=preview
     )
     assert [guest.operation for guest in after.of_type(GUEST)] == ["same", "replace", "same"]
-
-
-@pytest.mark.parametrize("preview", [False, True])
-def test_servers_stay_in_their_groups_without_the_key(stacks: Stacks, preview: bool) -> None:
-    after = stacks.deployed({"servers.count": 5}, previous=stacks.deployed(SPREAD), preview=preview)
-    assert {guest.operation for guest in after.of_type(GUEST, GROUP)} == {"same"}

@@ -61,7 +61,7 @@ def test_subnets_and_hosts_may_be_a_servers_own() -> None:
 
 SPREAD = {"servers.spread": True}
 GROUPS: list[tuple[dict[str, Any], list[str | None]]] = [
-    ({}, [None] * 6),
+    ({"servers.spread": False}, [None] * 6),
     (SPREAD, [*["tor01-1"] * 4, *["tor01-2"] * 2]),
     (
         {**SPREAD, "servers.overrides": {"db-2": {"datacenter": "tor04"}}},
@@ -101,7 +101,7 @@ def test_no_host_carries_a_majority_of_servers_that_are_all_kept_apart(count: in
 
 def test_a_partly_spread_stack_is_warned_of_the_other_servers() -> None:
     own = {"db-1": {"spread": True}}
-    (problem,) = sound(spoil({"servers.overrides": own})).warnings
+    (problem,) = sound(spoil({"servers.spread": False, "servers.overrides": own})).warnings
     assert (problem.key, problem.severity) == ("servers.spread", "warning")
     assert "db-1, db-2, db-3" in problem.text
 
