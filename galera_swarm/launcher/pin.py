@@ -55,11 +55,12 @@ def version_of(wheel: str) -> str:
 def requirements(project: Path) -> str:
     """Return the text of a project's requirements.txt with its line ends; empty if there is none."""
     try:
-        raw = (project / REQUIREMENTS).read_bytes()
+        return (project / REQUIREMENTS).read_bytes().decode("utf-8-sig")
     except FileNotFoundError:
         return ""
-    is_wide = raw.startswith((b"\xff\xfe", b"\xfe\xff"))
-    return raw.decode("utf-16") if is_wide else raw.decode("utf-8-sig", "surrogateescape")
+    except UnicodeDecodeError as error:
+        message = f"{project / REQUIREMENTS} is not in UTF-8"
+        raise CommandError(message, "save it as UTF-8") from error
 
 
 def pinned(project: Path) -> str | None:

@@ -62,7 +62,7 @@ def write_pin(project: Path, wheel: str, text: str) -> None:
         comment = "# The pinned galera-swarm; `galera-swarm update` changes it. Add your own packages below."
         text = f"{comment}\n{line}\n{text}"
     file = (project / pin.REQUIREMENTS).resolve()
-    replace(file, text.encode("utf-8", "surrogateescape"), executable=False)
+    replace(file, text.encode(), executable=False)
     for other in (project / pin.DIRECTORY).glob(pin.WHEELS):
         if other.name != wheel:
             other.unlink()

@@ -14,7 +14,6 @@ from typing import Any
 import pulumi
 from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
-from galera_swarm.services.yaml_limits import LimitError
 from galera_swarm.settings import (
     binary_log,
     datacenters,
@@ -34,6 +33,7 @@ from galera_swarm.settings.parse import parse
 from galera_swarm.settings.pin import refuse_outdated
 from galera_swarm.settings.problems import NAMESPACE, report
 from galera_swarm.settings.stack_file import StackFileError, encrypted_keys, holds, section
+from galera_swarm.stack_yaml.limits import LimitError
 
 #: The keys of an existing server that may be outputs of other resources.
 _OUTPUT_KEYS = ("host", "privateIp", "hostKey")

@@ -104,6 +104,8 @@ def _step(holder: Any, step: str | int) -> Any:
 def _problem(raw: Raw, loc: Loc, fault: ErrorDetails) -> Problem:
     annotation, field = schema.annotation_at(loc), schema.field_at(loc)
     value = _step(_holder(raw, loc), loc[-1]) if loc else raw
+    if fault["type"] == "value_error":
+        return Problem(key=join(loc), text=str(fault["ctx"]["error"]))
     if fault["type"] in _LENGTHS:
         text = _LENGTHS[fault["type"]](fault["ctx"])
     else:

@@ -13,7 +13,6 @@ import shutil
 import socket
 import subprocess
 from collections.abc import Mapping
-from importlib.util import find_spec
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -204,7 +203,7 @@ def checkout_backend() -> str:
 def is_local(stack: str, config_file: Path | None = None) -> bool:
     """Return whether the stack runs in this machine's sandbox, that is, has a loopback cloud endpoint."""
     file = config_file or stack_config(stack)
-    if not file.exists() or not find_spec("yaml"):  # `tools/env` and `setup --check` answer before setup
+    if not file.exists():
         return stack == DEV_STACK and not IS_OWN_PROGRAM
     if "/" in stack or lists_servers(file):  # only a login knows organizations
         return False

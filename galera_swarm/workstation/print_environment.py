@@ -4,10 +4,9 @@ import os
 import shlex
 import sys
 from collections.abc import Sequence
-from importlib.util import find_spec
 
 from galera_swarm.workstation.checkout import DEV_STACK
-from galera_swarm.workstation.environment import OVERRIDE, logged_in, stack_environment
+from galera_swarm.workstation.environment import stack_environment
 from galera_swarm.workstation.errors import explained
 
 
@@ -18,8 +17,6 @@ def main(arguments: Sequence[str] | None = None) -> int:
         print(f"usage: tools/env [STACK]\n\n{__doc__}")
         return 0
     stack = words[0] if words else os.environ.get("STACK") or DEV_STACK
-    if not find_spec("yaml") and logged_in() and not os.environ.get(OVERRIDE):
-        sys.exit("tools/env: the stack's backend is not known before `galera-swarm setup`")
     try:
         wanted = stack_environment(stack)
     except Exception as exc:  # noqa: BLE001 - no command ends in a traceback

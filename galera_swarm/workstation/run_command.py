@@ -4,7 +4,6 @@ The stack is that of the command's own `--stack`, else STACK, else for Pulumi th
 Before an engine command that changes a stack, what a killed run left behind is cleared.
 """
 
-import importlib.util
 import os
 import re
 import subprocess
@@ -17,7 +16,7 @@ from pathlib import Path
 from galera_swarm.cli.client.pulumi import pulumi
 from galera_swarm.cli.operations.deploy.recovery import recover
 from galera_swarm.cli.operations.deploy.stack_config import effective_config, project_directory
-from galera_swarm.workstation.checkout import DEV_STACK, VENV
+from galera_swarm.workstation.checkout import DEV_STACK
 from galera_swarm.workstation.environment import (
     TAKING_ALL_AWAY,
     backend_url,
@@ -50,8 +49,6 @@ def main(arguments: Sequence[str] | None = None) -> int:
         return 0 if command else 2
     config = option(command, "--config-file", None)
     try:
-        if command[0] in _OF_THE_SETUP:
-            _refuse_without_packages()
         verb, source = engine_verb(command), option(command, "--copy-config-from", None)
         named = source or _named_stack(command, verb)
         stack = named or DEV_STACK
@@ -118,13 +115,6 @@ def _create_stack(command: Sequence[str], environment: dict[str, str]) -> int:
     if status == 0 and not {"--no-select", "--help", "-h"} & {*command}:
         pulumi(environment, "stack", "select", _selected(environment, *where))
     return status
-
-
-def _refuse_without_packages() -> None:
-    """Raise ToolError where nothing was set up, unless the user's own environment has the packages."""
-    if not (VENV / "bin" / "python").exists() and importlib.util.find_spec("pulumi") is None:
-        message = "the program's Python packages are not installed here yet"
-        raise ToolError(message, "galera-swarm setup")
 
 
 def option(command: Sequence[str], long: str, short: str | None) -> str | None:

@@ -24,9 +24,11 @@ def main(arguments: list[str] | None = None) -> int:
     begun = time.monotonic()
     try:
         if options.check:
-            python_packages.enter()
+            python_packages.enter_or_report()
         elif not options.only:  # the stack file decides which steps there are
             python_packages.install_and_enter(update=True)
+        elif "venv" not in options.only:
+            python_packages.install_and_enter(update=False)
         steps = [step for name in options.only or [None] for step in chosen(name, options.stack)]
         if options.check:
             return _check(steps)

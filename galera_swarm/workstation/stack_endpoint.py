@@ -1,11 +1,8 @@
 """Reads a few keys of `Pulumi.<stack>.yaml`, with which commands choose the backend and the SSH keys.
 
-Unlike the package `settings`, this loads quickly, and raises ToolError only for a file that is too large.
+Each function raises ToolError for a broken file, so that a typo cannot select another backend.
 """
 
-import re
-from contextlib import suppress
-from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -34,43 +31,11 @@ def ssh_key_file_of(file: Path) -> str:
     return str(_section(file, "cloud").get("sshKeyFile") or "")
 
 
-@cache
-def _config(raw: bytes) -> Any:
-    """Return what precedes the first syntax error, so that a typo does not select another backend."""
-    import yaml  # type: ignore[import-untyped]
-
-    from galera_swarm.services.yaml_limits import LimitedLoader, LimitError
-
-    text = raw.decode("utf-16" if b"\0" in raw else "utf-8-sig", errors="replace")
-    lines = text.replace("\t", " ").splitlines()  # Pulumi allows tabs within a line
-    while lines:
-        try:
-            return yaml.load("\n".join(lines), LimitedLoader)["config"]  # noqa: S506 -- it is a SafeLoader
-        except LimitError:
-            raise
-        except (KeyError, TypeError):
-            break
-        except yaml.YAMLError as error:
-            del lines[min(_first_wrong_line(error, lines), len(lines) - 1) :]
-    return {}
-
-
-def _first_wrong_line(error: Exception, lines: list[str]) -> int:
-    """Return the index of the line in which a syntax error begins."""
-    is_unclosed = re.search("quoted|flow", getattr(error, "context", None) or "")
-    mark = getattr(error, "context_mark" if is_unclosed else "problem_mark", None)
-    return int(mark.line) if mark else "\n".join(lines).count("\n", 0, getattr(error, "position", None))
-
-
 def _section(file: Path, name: str) -> dict[str, Any]:
-    from galera_swarm.services.yaml_limits import LimitError, load_json, read_limited
+    from galera_swarm.stack_yaml import reader  # `tools/setup` imports this module before PyYAML is there
 
     try:
-        config = _config(read_limited(file) if file.is_file() else b"")
-        for key in (f"galera-swarm:{name}", f"galera-swarm:config:{name}", name):
-            with suppress(KeyError, TypeError, ValueError):
-                return dict(load_json(config[key]) if isinstance(config[key], str) else config[key])
-    except LimitError as error:
-        message = f"{file.name} {error}"
-        raise ToolError(message) from error
-    return {}
+        section = reader.read(file).get(name) if file.is_file() else None
+    except reader.StackFileError as error:
+        raise ToolError(str(error)) from error
+    return section if isinstance(section, dict) else {}

@@ -16,7 +16,9 @@ SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
 STACK_MINUTES = {"spine": 3, "services": 5, "front": 2, "address": 3}
 _PARENTS = {
-    **dict.fromkeys(("launcher", "sandbox", "services", "settings", "workstation"), "galera_swarm/"),
+    **dict.fromkeys(
+        ("launcher", "sandbox", "services", "settings", "stack_yaml", "workstation"), "galera_swarm/"
+    ),
     **dict.fromkeys(("client", "commands", "operations", "status"), "galera_swarm/cli/"),
 }
 
@@ -325,7 +327,7 @@ MODULES = (
         "galera_stack/spine",
         9,
         0,
-        f"{_SWARM} components/galera/ providers/galera/ settings/ services/yaml_limits.py",
+        f"{_SWARM} components/galera/ providers/galera/ settings/ stack_yaml/",
         "spine",
     ),
     Module(

@@ -10,6 +10,7 @@ from contextlib import AbstractContextManager, nullcontext
 
 from galera_swarm.cli.commands.command import Command
 from galera_swarm.cli.commands.tree import COMMANDS, overview, parse
+from galera_swarm.workstation.bootstrap import UPDATING
 from galera_swarm.workstation.errors import PartlyDoneError, explained
 from galera_swarm.workstation.proxies import proxy_variables
 from galera_swarm.workstation.terminal.streams import is_write_failure, print_error, run_with_streams
@@ -19,8 +20,6 @@ FAILED, PARTLY_DONE, INTERRUPTED = 1, 5, 130
 COMPLETE = "complete-words"
 #: The hidden command with which the Makefile has its command line checked.
 CHECK_MAKE = "check-make"
-#: The commands that also update the Python packages. The others must work without PyPI.
-_UPDATING = frozenset({"up", "preview", "refresh", "sandbox"})
 #: The commands that run under the stack's lock. `up`, `refresh`, `down` and `patch` take it themselves.
 LOCKING = frozenset(
     {"restore", "cutover", "recopy", "rotate-key", "rotate-authority", "etcd-restore", "etcd-defrag"}
@@ -76,7 +75,7 @@ def _enter(command: Command, stack: str) -> None:
     """Continue in the project's Python, and in the stack's environment if the command needs it."""
     from galera_swarm.workstation.install.python_packages import install_and_enter
 
-    install_and_enter(update=command.name in _UPDATING)
+    install_and_enter(update=command.name in UPDATING)
     if command.in_project:
         from galera_swarm.cli.operations.deploy.engine_run import EngineStack
 

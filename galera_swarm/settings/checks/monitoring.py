@@ -5,7 +5,6 @@ from collections.abc import Iterator
 
 import yaml  # type: ignore[import-untyped]
 
-from galera_swarm.services.yaml_limits import LimitedLoader, LimitError
 from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.checks.cloud import is_loopback
 from galera_swarm.settings.checks.receivers import LOOPBACK
@@ -14,6 +13,7 @@ from galera_swarm.settings.model import monitoring_place
 from galera_swarm.settings.model.monitoring import ACCOUNT
 from galera_swarm.settings.problems import Problem, show
 from galera_swarm.settings.sizing import SYSTEM_MB
+from galera_swarm.stack_yaml.limits import LimitedLoader, LimitError
 
 #: The limit of bcrypt, which Prometheus uses for passwords.
 LONGEST_PASSWORD = 72

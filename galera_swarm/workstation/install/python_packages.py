@@ -51,6 +51,14 @@ def enter() -> None:
         os.execv(python, [python, *sys.orig_argv[1:]])  # noqa: S606
 
 
+def enter_or_report() -> None:
+    """Enter `.venv`, or else end `setup --check` with this step alone: the others need its packages."""
+    enter()
+    if not (find_spec("yaml") and find_spec("rich")):
+        print(f"venv     to do: {step().what}")
+        sys.exit(1)
+
+
 def install_and_enter(*, update: bool) -> None:
     """Install the packages if they are missing or, with `update`, outdated. Raises ToolError."""
     if not IS_OWN_PROGRAM and (update or not _is_installed()):

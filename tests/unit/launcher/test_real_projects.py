@@ -24,6 +24,8 @@ from galera_swarm.workstation.checkout import STATE, stack_config
 places = (STATE, stack_config("dev"), checkout_layout().state, components.__file__)
 print(json.dumps([str(place) for place in places]))
 """
+#: For a project without `.venv`, where the tools would otherwise install the packages first.
+WITH_PACKAGES = {"PYTHONPATH": sysconfig.get_path("purelib")}
 Release = Callable[[str], Path]
 
 
@@ -116,9 +118,11 @@ def test_make_and_the_tools_work_without_the_command_and_before_setup(project: P
     assert "make up " in run("make", "help", cwd=project)
     assert "make lint" not in run("make", "help", cwd=project)
     run("make", "python", cwd=project)
-    assert f"{project}/.pulumi-state" in run("tools/env", cwd=project)
-    assert f"{project}/.pulumi-state" in run("tools/run", "printenv", "PULUMI_BACKEND_URL", cwd=project)
+    assert f"{project}/.pulumi-state" in run("tools/env", cwd=project, **WITH_PACKAGES)
+    backend = run("tools/run", "printenv", "PULUMI_BACKEND_URL", cwd=project, **WITH_PACKAGES)
+    assert f"{project}/.pulumi-state" in backend
     assert "venv     to do" in attempt(*launching(), "setup", "--check", cwd=project).stdout
+    assert not (project / ".venv").exists()
     assert run("git", "status", "--porcelain", cwd=project) == ""
 
 
@@ -156,9 +160,9 @@ def test_a_changed_pin_is_installed_without_an_index(tmp_path: Path, release: Re
 def test_the_command_knows_the_projects_commands(
     project: Path, release: Release, version: str | None
 ) -> None:
-    command = release(version) if version else ROOT
-    assert "preview" in launch("--help", cwd=project / "tools", version=command)
-    assert "--stack" in launch("up", "--help", cwd=project, version=command)
+    command, variables = (release(version), WITH_PACKAGES) if version else (ROOT, {})
+    assert "preview" in run(*launching(command), "--help", cwd=project / "tools", **variables)
+    assert "--stack" in run(*launching(command), "up", "--help", cwd=project, **variables)
 
 
 def test_help_is_there_before_the_first_project(tmp_path: Path) -> None:
@@ -192,7 +196,9 @@ def test_an_old_copy_is_updated_to_what_a_new_copy_has(
     launch("update", cwd=tmp_path / "old")
     launch("new", "db", "--copy", cwd=tmp_path)
     assert tree(tmp_path / "old") == tree(tmp_path / "db")
-    assert "--stack" in launch("up", "--help", cwd=tmp_path / "old", version=release("0.7.0"))
+    assert "--stack" in run(
+        *launching(release("0.7.0")), "up", "--help", cwd=tmp_path / "old", **WITH_PACKAGES
+    )
 
 
 @pytest.mark.parametrize("version", ["0.3.0", "0.7.0"])

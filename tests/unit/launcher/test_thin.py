@@ -87,6 +87,9 @@ def test_update_keeps_the_users_files_and_packages(project: Path, installed: Pat
     put(project, {"__main__.py": "mine()\n"})
     mine = f"\ufeffrequests==2.0\r\n./.galera-swarm/{wheel_of(project).name}  # ours\r\nboto3\r\n"
     (project / "requirements.txt").write_bytes(mine.encode("utf-16-le"))
+    with pytest.raises(CommandError, match=r"requirements\.txt is not in UTF-8"):
+        update(project, "2.0.0")
+    (project / "requirements.txt").write_bytes(mine.encode())
     new = ("__main__.py", "Pulumi.dev.yaml", "Pulumi.prod.yaml.example")
     put(installed, dict.fromkeys(new, "new\n"))
     update(project, "2.0.0")

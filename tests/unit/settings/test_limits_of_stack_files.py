@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from galera_swarm.services.yaml_limits import MOST_BYTES, MOST_LEVELS, MOST_VALUES
 from galera_swarm.settings import stack_file
+from galera_swarm.stack_yaml.limits import MOST_BYTES, MOST_LEVELS, MOST_VALUES
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.stack_endpoint import endpoint_of
 from tests.unit.settings.config import problems_of, spoil
@@ -66,15 +66,10 @@ def test_a_file_at_the_limits_is_read(tmp_path, value) -> None:
     assert isinstance(stack_file.read(written(tmp_path, value))["cloud"], list)
 
 
-@pytest.mark.parametrize(
-    "typo", ["a: b: c", "a: 'open", "a: [open", "a: 2026-13-45", "a: \x01", "a: !!int x"]
-)
-def test_a_typo_in_a_long_file_is_passed_over_quickly(tmp_path, typo) -> None:
-    keys = "".join(f"  key{n}: 1\n" for n in range(1000))
-    file = written(tmp_path, f"{{endpoint: here}}\n{keys}  {typo}\n{keys}")
-    begun = time.thread_time()
-    assert endpoint_of(file) == "here"
-    assert time.thread_time() - begun < 2
+@pytest.mark.parametrize("typo", ["a: b: c", "a: 'open", "a: [open", "a: !!timestamp 2026-13-45", "a: \x01"])
+def test_a_typo_after_the_endpoint_is_refused_too(tmp_path, typo) -> None:
+    with pytest.raises(ToolError, match=r"prod\.yaml (is not valid YAML in line|has the control character)"):
+        endpoint_of(written(tmp_path, f"{{endpoint: here}}\n  {typo}\n"))
 
 
 @pytest.mark.parametrize("case", ["nested lists", "merge keys"])

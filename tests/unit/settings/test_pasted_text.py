@@ -3,25 +3,28 @@
 import pytest
 
 from galera_swarm.settings.pasted_text import as_written
-from tests.unit.settings.config import sound, spoil
+from tests.unit.settings.config import assert_refused, sound, spoil
 
 _WRITTEN = "[mysqld]\r\nslow_query_log = ON\r\n"
 
 
+@pytest.mark.parametrize("arrived", ["\ufeff" + _WRITTEN, _WRITTEN], ids=["mark", "Windows"])
+def test_a_file_of_windows_reaches_the_members_as_it_was_written(arrived: str) -> None:
+    assert sound(spoil({"database.myCnf": arrived})).database.my_cnf == _WRITTEN
+
+
+@pytest.mark.parametrize("key", ["database.myCnf", "servers.userData"])
 @pytest.mark.parametrize(
     "arrived",
     [
-        "\ufeff" + _WRITTEN,
         "\ufffd\ufffd" + _WRITTEN,  # $(cat …) of a file in UTF-16: the shell drops its zeros
-        "\ufffd\ufffd" + "".join(f"{letter}\0" for letter in _WRITTEN),  # the same by `<`
-        "\ufffd\ufffd" + "".join(f"\0{letter}" for letter in _WRITTEN),
+        "".join(f"{letter}\0" for letter in _WRITTEN),
         "ï»¿" + _WRITTEN,
-        _WRITTEN,
     ],
-    ids=["mark", "UTF-16", "UTF-16 with zeros", "UTF-16 BE", "mark in Latin-1", "Windows"],
+    ids=["UTF-16", "UTF-16 with zeros", "mark in Latin-1"],
 )
-def test_a_file_of_windows_reaches_the_members_as_it_was_written(arrived: str) -> None:
-    assert sound(spoil({"database.myCnf": arrived})).database.my_cnf == _WRITTEN
+def test_a_file_in_another_encoding_is_refused_with_the_cause(tmp_path, key: str, arrived: str) -> None:
+    assert_refused({key: arrived}, key, "save its file as UTF-8", tmp_path)
 
 
 def test_old_line_ends_become_new_ones() -> None:

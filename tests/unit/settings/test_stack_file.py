@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from galera_swarm.settings import engine_yaml, stack_file
+from galera_swarm.settings import stack_file
+from galera_swarm.stack_yaml import engine_yaml
 
 TEXT = "config:\n  galera-swarm:servers:\n    count: 3\n    notes: für Łódź\n"
 SECTIONS = {"servers": {"count": 3, "notes": "für Łódź"}}
@@ -59,7 +60,9 @@ def test_every_encoding_gives_the_same_configuration(file: Path, saved: bytes) -
         ("config:\n  a:\n    x: !secret y\n", "line 3: .*'!secret'"),
         ("config:\n  a:b:c: {}\n", "a:b:c is not a valid key"),
         (TEXT.encode("cp1250"), "not in UTF-8: line 4 "),
-        (TEXT.encode("utf-16-le"), "UTF-16 without a byte order mark"),
+        (TEXT.encode("utf-16-le"), "save it as UTF-8"),
+        ("a: 1".encode("utf-16-le"), "save it as UTF-8"),
+        ("config:\n  a: \x01\n", "control character U.0001"),
     ],
 )
 def test_what_the_engine_refuses_or_loses_is_reported_with_its_line(

@@ -163,8 +163,8 @@ def test_only_a_loopback_endpoint_is_the_sandbox(checkout: Path, endpoint: str, 
     assert environment.is_local("any", file) is local
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "latin-1"])
-def test_the_sandbox_is_recognised_in_any_file_encoding(checkout: Path, encoding: str) -> None:
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_the_sandbox_is_recognised_in_every_encoding_of_yaml(checkout: Path, encoding: str) -> None:
     text = "# für alle\rconfig:\r  galera-swarm:cloud:\r    endpoint: http://127.0.0.1:1/x\r"
     (checkout / "other.yaml").write_bytes(text.encode(encoding))
     assert environment.is_local("any", checkout / "other.yaml")

@@ -1,6 +1,5 @@
 """Command lines given to tools/run."""
 
-import importlib.util
 from pathlib import Path
 
 import pytest
@@ -63,8 +62,7 @@ def test_a_destroy_is_whole_or_targeted(command: list[str], is_all: bool) -> Non
 @pytest.mark.parametrize(
     ("command", "expected"),
     [
-        ("python", "packages are not installed here yet\n  to fix it:  galera-swarm setup\n"),
-        ("slcli", "packages are not installed here yet\n  to fix it:  galera-swarm setup\n"),
+        ("pulumi", "there is no command pulumi\n  to fix it:  galera-swarm setup\n"),
         ("no-such-command", "there is no command no-such-command\n"),
     ],
 )
@@ -75,9 +73,7 @@ def test_a_command_that_cannot_start_is_reported_with_a_remedy(
     command: str,
     expected: str,
 ) -> None:
-    monkeypatch.setattr(run_command, "VENV", tmp_path)
     monkeypatch.setattr(run_command, "stack_environment", lambda *_: {"PATH": str(tmp_path)})
-    monkeypatch.setattr(importlib.util, "find_spec", lambda _: None)
     assert main([command, "-m", "status"]) != 0
     assert capsys.readouterr().err.endswith(expected)
 

@@ -5,12 +5,12 @@ Pulumi writes the stack's encryption salt into the config file. The stack file (
 which is regenerated from the shared file for each run and keeps only its own salt.
 """
 
-import codecs
 import os
 import re
 from pathlib import Path
 
 from galera_swarm.cli.client.state_file import checkpoint_file
+from galera_swarm.stack_yaml import reader
 from galera_swarm.workstation.checkout import DEV_STACK, ROOT, STATE, stack_config
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.progress import print_message
@@ -54,13 +54,11 @@ def without_unused_encryption(edited: str, stack: str) -> str:
 def save(stack: str, text: str) -> None:
     """Replace the shared file atomically, and keep its encoding, line endings and permissions."""
     shared = stack_config(stack).resolve()
-    raw = shared.read_bytes()
-    encoding = "utf-8-sig" if raw.startswith(codecs.BOM_UTF8) else "utf-8"
-    if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        encoding = "utf-16"
     unfinished = shared.with_suffix(f".{os.getpid()}")
     unfinished.touch(mode=0o600)
-    unfinished.write_text(text, encoding, newline="\r\n" if "\r\n" in raw.decode(encoding) else "\n")
+    old, encoding = reader.decoded(shared)
+    mark = "\ufeff" * old.startswith("\ufeff")
+    unfinished.write_text(mark + text, encoding, newline="\r\n" if "\r\n" in old else "\n")
     unfinished.chmod(shared.stat().st_mode)
     unfinished.replace(shared)
 
@@ -100,19 +98,12 @@ def _salt_of_others(text: str) -> bool:
 
 
 def text_of(shared: Path) -> str:
-    """Return the text of a config file, decoded by its byte order mark and with Unix line endings."""
-    raw = shared.read_bytes()
-    encoding = "utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
+    """Return the text of a config file, with Unix line endings. Raises ToolError if it is broken."""
     try:
-        text = raw.decode(encoding)
-    except UnicodeDecodeError as error:
-        line = raw.count(b"\n", 0, error.start) + 1
-        message = (
-            f"{shared.name} is not in UTF-8: line {line} has a character in another encoding; save it as"
-            " UTF-8"
-        )
-        raise ToolError(message) from error
-    return text.replace("\r\n", "\n").replace("\r", "\n")
+        reader.read(shared)
+    except reader.StackFileError as error:
+        raise ToolError(str(error)) from error
+    return re.sub(r"\r\n?", "\n", reader.decoded(shared)[0].removeprefix("\ufeff"))
 
 
 def _write(file: Path, text: str) -> None:

@@ -4,7 +4,6 @@ Pulumi edits the file, which keeps its comments, and encrypts secrets. It works 
 stack file only when the new value is valid.
 """
 
-import codecs
 import difflib
 import json
 import re
@@ -22,9 +21,10 @@ from galera_swarm.cli.client.pulumi import pulumi
 from galera_swarm.cli.operations.deploy.engine_run import EngineStack
 from galera_swarm.cli.operations.deploy.stack_config import effective_config, save, without_unused_encryption
 from galera_swarm.cli.operations.errors import OperationError
-from galera_swarm.settings import engine_yaml, schema, stack_file
+from galera_swarm.settings import schema, stack_file
 from galera_swarm.settings.problems import NAMESPACE, covers, join
 from galera_swarm.settings.shape import read_shape
+from galera_swarm.stack_yaml import engine_yaml
 from galera_swarm.workstation.checkout import stack_config
 from galera_swarm.workstation.install.steps import perform
 from galera_swarm.workstation.setup import chosen
@@ -78,12 +78,9 @@ def set_value(stack: str, key: str, text: str | None, *, secret: bool) -> str:
 
 
 def _piped(key: str) -> str:
-    """Return the text on stdin. PowerShell writes files in UTF-16."""
-    data = sys.stdin.buffer.read()
+    """Return the text on stdin."""
     try:
-        return data.decode(
-            "utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8"
-        )
+        return sys.stdin.buffer.read().decode("utf-8-sig")
     except UnicodeDecodeError as exc:
         is_pem = key.startswith("database.tls.")
         fix = "convert a .pfx or DER file to PEM (docs/how-to/tls.md)" if is_pem else "save it as UTF-8"

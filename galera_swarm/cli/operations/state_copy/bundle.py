@@ -15,7 +15,7 @@ from cryptography.fernet import Fernet, InvalidToken
 
 from galera_swarm.cli.operations.deploy.lineage import Version, parse_version
 from galera_swarm.cli.operations.errors import OperationError
-from galera_swarm.settings import engine_yaml
+from galera_swarm.stack_yaml import engine_yaml
 from providers.lock.server_lock import COPY_DIRECTORY
 from providers.ssh import Session
 

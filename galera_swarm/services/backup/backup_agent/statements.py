@@ -55,14 +55,7 @@ def statements(files: Iterable[binlog.Bytes], is_replayed: Callable[[int], bool]
             checksum = _CHECKSUM_BYTES if data[end - _CHECKSUM_BYTES - 1] else 0
         elif gtid and kind in (QUERY, QUERY_COMPRESSED):
             query = read_query(data[start : end - checksum])
-            text = without_secrets(_decoded(query.text))
+            text = without_secrets(query.text.decode(errors="backslashreplace"))
             if not _HIDDEN.match(text):
-                database = _decoded(query.database)
+                database = query.database.decode(errors="backslashreplace")
                 yield Statement(gtid=gtid, time=time, database=database, text=text, previous=previous)
-
-
-def _decoded(raw: bytes) -> str:
-    try:
-        return raw.decode()
-    except UnicodeDecodeError:
-        return raw.decode("cp1252", errors="replace")

@@ -184,17 +184,17 @@ def apply(monkeypatch: pytest.MonkeyPatch, local: LocalState, bundle: Bundle) ->
     recover._apply(stack, recover.Found(bundle, bundle.version, "db-1"), lambda _: True)
 
 
-@pytest.mark.parametrize(("day", "expected"), [(2, "deployed"), (3, "own")])
+@pytest.mark.parametrize(("day", "expected"), [(2, "deployed"), (3, "# own")])
 def test_a_shared_state_gets_its_stack_file_or_a_warning(tmp_path, monkeypatch, capsys, day, expected):
     file, copied = tmp_path / "Pulumi.prod.yaml", state(S3, 2)
-    file.write_text("own")
+    file.write_text("# own")
     monkeypatch.setattr(rebuild, "stack_config", lambda _name: file)
     monkeypatch.setattr(rebuild, "save", lambda _name, text: file.write_text(text))
     monkeypatch.setattr(rebuild, "_keep", lambda name, _text: name)
     monkeypatch.setattr(recover, "restore_secrets", lambda *_: None)
     apply(monkeypatch, state(S3, day), replace(bundle_of(copied, stored(copied)), stack_file="deployed"))
     assert file.read_text() == expected
-    assert ("your stack file differs" in capsys.readouterr().err) == (expected == "own")
+    assert ("your stack file differs" in capsys.readouterr().err) == (expected == "# own")
 
 
 @pytest.mark.parametrize(

@@ -30,7 +30,7 @@ def logged(text: bytes, *, is_compressed: bool = False) -> list[Statement]:
     ("raw", "text"),
     [
         ("DROP\r\n  TABLE `größe`".encode(), "DROP TABLE `größe`"),
-        ("DROP TABLE größe".encode("latin1"), "DROP TABLE größe"),
+        ("DROP TABLE größe".encode("latin1"), r"DROP TABLE gr\xf6\xdfe"),
         (b"CREATE USER a IDENTIFIED\nBY 'hush', b IDENTIFIED BY 'hush'", "CREATE USER a IDENTIFIED BY ***"),
         (b"SET PASSWORD FOR 'a'@'%'='*HUSH'", "SET PASSWORD ***"),
     ],

@@ -93,6 +93,13 @@ def test_the_copy_is_plain_text_however_the_file_was_saved(checkout: Path, encod
     assert copy.read_bytes() == f"encryptionsalt: v1:abc\n{SHARED}# für\n".encode()
 
 
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_file_is_saved_as_its_owner_saved_it(checkout: Path, encoding: str) -> None:
+    (checkout / "Pulumi.dev.yaml").write_bytes("# a\r\n".encode(encoding))
+    stack_config.save("dev", "# für\n")
+    assert (checkout / "Pulumi.dev.yaml").read_bytes() == "# für\r\n".encode(encoding)
+
+
 def test_another_encoding_is_reported_with_its_line(checkout: Path) -> None:
     (checkout / "Pulumi.dev.yaml").write_bytes(f"{SHARED}# für\n".encode("latin-1"))
     with pytest.raises(ToolError, match=r"Pulumi\.dev\.yaml is not in UTF-8: line 5 "):

@@ -1,7 +1,6 @@
-"""Limits on the size and nesting of stack files, shared by all their readers.
+"""Limits on the size and nesting of stack files.
 
 A few nested aliases can stand for billions of values, so a file is measured as if they were written out.
-This module is here because both `tools` and `settings` need it, and neither may import the other.
 """
 
 import json

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import yaml  # type: ignore[import-untyped]
 
-from galera_swarm.services.yaml_limits import LimitedLoader
+from galera_swarm.stack_yaml.limits import LimitedLoader
 
 _TAG: Final = "tag:yaml.org,2002:"
 _WORDS: Final[dict[str, str]] = {
@@ -117,5 +117,5 @@ Loader.add_constructor(f"{_TAG}float", Loader._construct_number)
 
 
 def load(text: str | bytes) -> Any:
-    """Parse a YAML document. Raises `yaml.YAMLError`, also past a limit, or `UnicodeDecodeError`."""
+    """Parse a YAML document. Raises `yaml.YAMLError`, also past a limit."""
     return yaml.load(text, Loader=Loader)  # noqa: S506 -- it is a SafeLoader
