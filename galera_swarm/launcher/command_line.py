@@ -7,74 +7,122 @@ files.
 
 from __future__ import annotations
 
-import argparse
-import io
+import inspect
 import os
-import signal
 import subprocess
 import sys
-from collections.abc import Mapping, Sequence
-from difflib import get_close_matches
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
-from galera_swarm.launcher import carried, completion, own_program, pin, projects
-from galera_swarm.launcher.errors import CommandError
+import click
 
+from galera_swarm.launcher import carried, own_program, pin, projects
+from galera_swarm.launcher.errors import CommandError
+from galera_swarm.launcher.parsing import COMPLETE, PROGRAM, Argument, Option, Strict, Tree
+from galera_swarm.streams import is_write_failure, run_with_streams
+
+_FOOT = """\
+COMMAND --help shows its options. --stack NAME selects a stack (default: dev).
+`new DIR` creates a project. Also: --version"""
 #: The commands that the installed version runs itself.
-OWN = {
-    "new": "Create a project in a new directory",
-    "update": "Update this project to the installed version; your changes are kept",
-    "convert": "Turn a copied project into a thin one; its version and its stacks do not change",
-    "run": "Run a program, such as pulumi, in the project's environment",
-    "completion": "Print a completion script for your shell",
-}
-_MORE = {
-    "new": "The project holds your files and pins the installed version of galera-swarm.",
-    "convert": "The program's files are packed into the wheel that the project pins, and then removed.\n"
-    "If you have changed the program itself, nothing is converted and your changes are listed.",
-    "update": "Where you and the new version have changed the same file, yours stays, and the new one is"
-    " saved separately for you to merge.",
-    "run": "It runs in the project's directory. Name the stack:\n"
-    "  galera-swarm run pulumi stack output --stack dev",
-    "completion": "To enable completion in new shells, run this once:\n  "
-    + "\n  ".join(completion.INSTALL.values()),
-}
+OWN: dict[str, Strict] = {}
+_DRY_RUN = Option("--dry-run", is_flag=True, help="show what would happen, and change nothing")
+
+
+def _command(name: str, *options: Option | Argument) -> Callable[[Callable[..., None]], None]:
+    """Declare a command, whose help is its function's docstring."""
+
+    def declare(run: Callable[..., None]) -> None:
+        summary, _, details = inspect.cleandoc(run.__doc__ or "").partition(".\n\n")
+        OWN[name] = Strict(name, summary, details, options, run)
+
+    return declare
+
+
+@_command(
+    "new",
+    Argument("directory", "one that does not exist yet, or is empty", metavar="DIR", type=click.Path()),
+    Option("--name", help="the Pulumi project's name (default: the directory's name)"),
+    Option("--copy", is_flag=True, help="copy the whole program, so that you can change it"),
+)
+def _new(directory: str, name: str | None, copy: bool) -> None:
+    """Create a project in a new directory.
+
+    The project holds your files and pins the installed version of galera-swarm.
+    """
+    OWN["new"].check_values("DIR", [directory])
+    projects.new(Path(directory), name, version(), copy=copy)
+
+
+@_command("update", _DRY_RUN, Option("--back", is_flag=True, help="allow a downgrade to an older version"))
+def _update(dry_run: bool, back: bool) -> None:
+    """Update this project to the installed version; your changes are kept.
+
+    Where you and the new version have changed the same file, yours stays, and the new one is saved separately
+    for you to merge.
+    """
+    projects.update(projects.find(Path.cwd()), version(), dry_run=dry_run, back=back)
+
+
+@_command("convert", _DRY_RUN)
+def _convert(dry_run: bool) -> None:
+    """Turn a copied project into a thin one; its version and its stacks do not change.
+
+    The program's files are packed into the wheel that the project pins, and then removed. If you have changed
+    the program itself, nothing is converted and your changes are listed.
+    """
+    projects.convert(projects.find(Path.cwd()), dry_run=dry_run)
+
+
+@_command("run", Argument("words", "with its arguments", metavar="COMMAND", nargs=-1, type=click.Path()))
+def _run_program(words: list[str]) -> None:
+    """Run a program, such as pulumi, in the project's environment.
+
+    It runs in the project's directory. Name the stack:
+      galera-swarm run pulumi stack output --stack dev
+    """
+    project = projects.find(Path.cwd())
+    _exec([str(project / "tools" / "run"), *words], project, {})
+
+
+@_command("completion", Argument("shell", "bash: 4.4 or newer", type=click.Choice(["bash", "zsh", "fish"])))
+def _completion(shell: str) -> None:
+    """Print a completion script for your shell.
+
+    To enable completion in new shells, run one of these once:
+      echo 'eval "$(galera-swarm completion bash)"' >> ~/.bashrc
+      echo 'eval "$(galera-swarm completion zsh)"' >> ~/.zshrc
+      galera-swarm completion fish > ~/.config/fish/completions/galera-swarm.fish
+    """
+    _TREE.complete(f"{shell}_source")
+
+
+_TREE = Tree({"Projects": list(OWN.values())})
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command; returns the exit status."""
     words = list(sys.argv[1:] if arguments is None else arguments)
-    if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.errors == "strict":
-        sys.stdout.reconfigure(errors="backslashreplace")
+    return run_with_streams(PROGRAM, lambda: _reporting(words))
+
+
+def _reporting(words: list[str]) -> int:
     try:
-        status = _run(words)
-        print(end="", flush=True)
+        return _run(words)
+    except click.UsageError as error:
+        status, message = 2, error.format_message()
     except CommandError as error:
-        print(f"galera-swarm: {error}", file=sys.stderr)
-    except OSError as error:
-        _discard_unwritten()
-        if isinstance(error, BrokenPipeError):  # as with `| head`
-            return 128 + signal.SIGPIPE
-        print(f"galera-swarm: {error.filename or 'this machine'}: {error.strerror}", file=sys.stderr)
+        status, message = 1, str(error)
     except KeyboardInterrupt:
-        print("galera-swarm: interrupted", file=sys.stderr)
-        return 130
+        status, message = 130, "interrupted"
+    except OSError as error:
+        if is_write_failure(error):
+            raise
+        status, message = 1, f"{error.filename or 'this machine'}: {error.strerror}"
     except Exception as error:  # noqa: BLE001 - no command ends in a traceback
-        print(f"galera-swarm: unexpected {type(error).__name__}: {error}", file=sys.stderr)
-    else:
-        return status
-    return 1
-
-
-def _discard_unwritten() -> None:
-    """Discard output that cannot be written.
-
-    At its exit, Python would try a failed write again, and report it with a status of its own.
-    """
-    try:
-        print(end="", flush=True)
-    except OSError:
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        status, message = 1, f"unexpected {type(error).__name__}: {error}"
+    print(f"galera-swarm: {message}", file=sys.stderr)
+    return status
 
 
 def version() -> str:
@@ -89,8 +137,10 @@ def version() -> str:
 
 
 def _run(words: list[str]) -> int:
-    if words[:1] == [completion.ASK]:
-        print("\n".join(completion.candidates(words[1:], OWN)))
+    if os.environ.get(COMPLETE):
+        _TREE.complete(os.environ[COMPLETE])  # it follows -C; then the project's version adds its own
+        if project := _project():
+            _exec(projects.command_tree(pin.source(project)), project, _lent())
         return 0
     os.environ.pop(own_program.VARIABLE, None)  # left by a `run` in another directory
     started_in = os.getcwd()
@@ -105,64 +155,15 @@ def _run(words: list[str]) -> int:
     elif words[0] not in ("new", "completion") and (program := own_program.find(Path.cwd())):
         own_program.start(program, words, started_in)
     elif words[0] in OWN:
-        _own(_parse(words))
+        OWN[words[0]].run(**OWN[words[0]].read(words[1:]))
     else:
         _pass_on(words[0], words[1:], started_in)
     return 0
 
 
-def _parse(words: list[str]) -> argparse.Namespace:
-    parser = _parser()
-    options, unknown = parser.parse_known_args(words)
-    if unknown:
-        word = unknown[0].partition("=")[0]
-        nearest = get_close_matches(word.lower(), vars(options).keys() - {"command", "directory", "shell"})
-        hint = f" (did you mean --{nearest[0].replace('_', '-')}?)" if nearest else ""
-        parser.error(f"{words[0]} does not take {word}{hint}; nothing was changed")
-    if words[0] == "new" and ("" in words or options.name == ""):
-        parser.error("an argument of new is empty; nothing was changed")
-    return options
-
-
-def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="galera-swarm")
-    parsers = parser.add_subparsers(dest="command")
-    new, update, convert, run, shell = (
-        parsers.add_parser(
-            name,
-            description=f"{words}.",
-            epilog=_MORE[name],
-            formatter_class=argparse.RawDescriptionHelpFormatter,
-        )
-        for name, words in OWN.items()
-    )
-    new.add_argument("directory", metavar="DIR", type=Path, help="one that does not exist yet, or is empty")
-    new.add_argument("--name", help="the Pulumi project's name (default: the directory's name)")
-    new.add_argument("--copy", action="store_true", help="copy the whole program, so that you can change it")
-    convert.add_argument("--dry-run", action="store_true", help="show what would happen, and change nothing")
-    update.add_argument("--dry-run", action="store_true", help="show what would happen, and change nothing")
-    update.add_argument(
-        "--back", action="store_true", help="allow a downgrade to a version older than the project's"
-    )
-    run.add_argument("words", metavar="COMMAND", nargs=argparse.REMAINDER, help="with its arguments")
-    shell.add_argument("shell", choices=list(completion.SCRIPTS))
-    return parser
-
-
-def _own(options: argparse.Namespace) -> None:
-    if options.command == "new":
-        projects.new(options.directory, options.name, version(), copy=options.copy)
-    elif options.command == "update":
-        project = projects.find(Path.cwd())
-        projects.update(project, version(), dry_run=options.dry_run, back=options.back)
-    elif options.command == "convert":
-        projects.convert(projects.find(Path.cwd()), dry_run=options.dry_run)
-    elif options.command == "run":
-        project = projects.find(Path.cwd())
-        words = options.words[1:] if options.words[:1] == ["--"] else options.words
-        _exec([str(project / "tools" / "run"), *words], project, {})
-    else:
-        print(completion.SCRIPTS[options.shell], end="")
+def _lent() -> dict[str, str]:
+    """Return the variable with which a project without `.venv` finds our click and rich."""
+    return {"_GALERA_SWARM_LIBRARIES": str(Path(click.__file__).parents[1])}
 
 
 def _pass_on(name: str, rest: list[str], started_in: str) -> None:
@@ -171,7 +172,8 @@ def _pass_on(name: str, rest: list[str], started_in: str) -> None:
     source = _described() if wants_help else pin.source(projects.find(Path.cwd()))
     project = _project() or source
     projects.refuse_if_interrupted(project)
-    _exec([*projects.command_tree(source), name, *rest], project, {"GALERA_SWARM_STARTED_IN": started_in})
+    variables = {"GALERA_SWARM_STARTED_IN": started_in, **(_lent() if wants_help else {})}
+    _exec([*projects.command_tree(source), name, *rest], project, variables)
 
 
 def _exec(command: list[str], directory: Path, variables: Mapping[str, str]) -> None:
@@ -199,10 +201,6 @@ def _described() -> Path:
 
 def _overview() -> str:
     command = [*projects.command_tree(_described()), "--help"]
-    parts = [
-        "usage: galera-swarm [-C DIR] COMMAND [OPTION ...]",
-        "\n".join(["Projects:", *(f"  {name:18} {words}" for name, words in OWN.items())]),
-        subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False).stdout.rstrip(),
-        "COMMAND --help shows its options. --stack NAME selects a stack (default: dev). Also: --version",
-    ]
-    return "\n\n".join(parts)
+    theirs = subprocess.run(command, stdout=subprocess.PIPE, env=os.environ | _lent(), text=True, check=False)
+    usage = "usage: galera-swarm [-C DIR] COMMAND [OPTION ...]"
+    return "\n\n".join([usage, _TREE.overview(), theirs.stdout.rstrip(), _FOOT])

@@ -5,7 +5,7 @@ import sys
 from galera_swarm.sandbox.api.driver import NodeError
 from galera_swarm.sandbox.cli.control import ControlError
 from galera_swarm.sandbox.cli.parser import parse
-from galera_swarm.workstation.terminal.streams import is_write_failure, run_with_streams
+from galera_swarm.streams import is_write_failure, run_with_streams
 
 
 def main(arguments: list[str] | None = None) -> int:

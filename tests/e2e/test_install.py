@@ -67,7 +67,7 @@ def command(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return the installed `galera-swarm`."""
     place = tmp_path_factory.mktemp("installed")
     run(sys.executable, "-m", "venv", "venv", cwd=place)
-    run("venv/bin/pip", "install", "--no-index", wheel, cwd=place)
+    run("venv/bin/pip", "install", wheel, cwd=place)
     return place / "venv" / "bin" / "galera-swarm"
 
 

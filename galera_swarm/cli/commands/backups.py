@@ -6,13 +6,13 @@ An agent is the backup container beside a member; `ask` runs a query there, and 
 import json
 import re
 import sys
-from argparse import Namespace
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from galera_swarm.cli.commands.command import JSON, YES, Command, option, stack_of, switch
+from galera_swarm.cli.commands.command import JSON, YES, Command, Namespace, stack_of, switch
 from galera_swarm.cli.commands.confirmation import agrees
+from galera_swarm.launcher.parsing import Option
 from galera_swarm.workstation.errors import PartlyDoneError, ToolError
 from galera_swarm.workstation.terminal.layout import show
 
@@ -210,7 +210,7 @@ def _restore_cluster(options: Namespace) -> None:
         )
 
 
-_BACKUP = option(
+_BACKUP = Option(
     "--backup", default="", metavar="ID", variable="BACKUP", help="use this backup (see `backups`)"
 )
 _OWN = switch("--own", "read this stack's repository although backup.restoreFrom is set", "OWN")
@@ -234,13 +234,13 @@ COMMANDS = (
         details="With --find it lists the DDL statements in the archived binary log instead, each with the\n"
         "value of `restore --to` for the moment just before it.",
         options=(
-            option(
+            Option(
                 "--find",
                 metavar="WORDS",
                 variable="FIND",
                 help='list statements with these words, in this order: "DROP TABLE orders"',
             ),
-            option(
+            Option(
                 "--since", default="", metavar="MOMENT", variable="SINCE", help="search only from then on"
             ),
             _OWN,
@@ -261,7 +261,7 @@ COMMANDS = (
         "restic's own environment variables give the repository's keys and its password,\n"
         "which is required: for example RESTIC_PASSWORD_FILE.",
         options=(
-            option("--to", metavar="REPOSITORY", variable="TO", help="a directory, or a URL of restic"),
+            Option("--to", metavar="REPOSITORY", variable="TO", help="a directory, or a URL of restic"),
             switch("--create", "create the repository although the stack has been copied before", "CREATE"),
         ),
         run=_copy,
@@ -275,7 +275,7 @@ COMMANDS = (
         "Without --to and --backup it restores the newest transaction. If that cannot be archived\n"
         "first, it refuses to stop a running cluster.",
         options=(
-            option(
+            Option(
                 "--to",
                 default="",
                 metavar="MOMENT",
@@ -284,26 +284,26 @@ COMMANDS = (
                 " or a GTID",
             ),
             _BACKUP,
-            option(
+            Option(
                 "--table",
-                action="append",
+                repeatable=True,
                 metavar="DB.TABLE",
                 variable="TABLE",
                 help="restore only this table; can be repeated",
             ),
-            option(
+            Option(
                 "--database",
-                action="append",
+                repeatable=True,
                 metavar="DB",
                 variable="DATABASE",
                 help="restore only this database",
             ),
-            option("--into", metavar="NEW_DB", variable="INTO", help="the database to create for them"),
+            Option("--into", metavar="NEW_DB", variable="INTO", help="the database to create for them"),
             switch("--uploads", "restore only WordPress's missing uploads, and no database", "UPLOADS"),
             _OWN,
             switch("--keep-events", "with backup.restoreFrom: leave the events enabled", "KEEP_EVENTS"),
             switch("--resume", "only finish a restore that was interrupted", "RESUME"),
-            option(
+            Option(
                 "--absent",
                 default="",
                 metavar="MEMBERS",

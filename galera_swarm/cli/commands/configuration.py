@@ -1,8 +1,9 @@
 """Declares the `galera-swarm` commands that validate and edit the stack file, `Pulumi.<stack>.yaml`."""
 
-from argparse import Namespace
+import click
 
-from galera_swarm.cli.commands.command import Command, option, switch
+from galera_swarm.cli.commands.command import Command, Namespace, switch
+from galera_swarm.launcher.parsing import Argument
 from galera_swarm.workstation.errors import ToolError
 
 
@@ -44,9 +45,9 @@ COMMANDS = (
         "Without VALUE, `set` prompts for it or reads it from stdin, which keeps a secret out of the\n"
         "shell's history. Passwords and keys are always encrypted. `up` applies the change.",
         options=(
-            option("action", choices=("set", "get"), help="edit the key, or print it"),
-            option("key", metavar="KEY", help="as in the configuration reference"),
-            option("value", nargs="?", metavar="VALUE", help="for `set`"),
+            Argument("action", "edit the key, or print it", type=click.Choice(("set", "get"))),
+            Argument("key", "as in the configuration reference"),
+            Argument("value", "for `set`", required=False),
             switch("--secret", "with `set`, encrypt the value; with `get`, decrypt it"),
         ),
         is_target=False,

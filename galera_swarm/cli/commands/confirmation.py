@@ -4,8 +4,8 @@ Stacks in the sandbox, the local imitation of SoftLayer, need less confirmation 
 """
 
 import sys
-from argparse import Namespace
 
+from galera_swarm.cli.commands.command import Namespace
 from galera_swarm.workstation.errors import ToolError
 
 

@@ -1,9 +1,8 @@
 """Declares the `galera-swarm` commands that compare the members' data, and repair a member that differs."""
 
-from argparse import Namespace
-
-from galera_swarm.cli.commands.command import YES, Command, option, stack_of, switch
+from galera_swarm.cli.commands.command import YES, Command, Namespace, stack_of, switch
 from galera_swarm.cli.commands.confirmation import agrees
+from galera_swarm.launcher.parsing import Option
 
 
 def _check(options: Namespace) -> int:
@@ -58,8 +57,8 @@ COMMANDS = (
         details="The member restarts and rejoins by SST. It keeps its old data aside if there is room.\n"
         "With --donor it copies from that member or fails, even if the SST has to be repeated.",
         options=(
-            option("--member", default="", metavar="NAME", variable="MEMBER", help="the member that differs"),
-            option("--donor", default="", metavar="NAME", variable="DONOR", help="copy from this member"),
+            Option("--member", default="", metavar="NAME", variable="MEMBER", help="the member that differs"),
+            Option("--donor", default="", metavar="NAME", variable="DONOR", help="copy from this member"),
             YES,
         ),
         run=_resync,
@@ -69,7 +68,7 @@ COMMANDS = (
         summary="Clear the report that a member was voted out",
         details="Until then `status` fails and the alert MemberVotedOut fires.",
         options=(
-            option("--member", default="", metavar="NAME", variable="MEMBER", help="only this member"),
+            Option("--member", default="", metavar="NAME", variable="MEMBER", help="only this member"),
             switch("--delete-data", "also delete the old data that was kept aside", "DELETE_DATA"),
             YES,
         ),

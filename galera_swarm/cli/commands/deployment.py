@@ -1,13 +1,12 @@
 """Declares the `galera-swarm` commands that create, change and destroy a stack."""
 
 import os
-from argparse import REMAINDER, Namespace
 from functools import partial
-from pathlib import Path
 from typing import NoReturn
 
-from galera_swarm.cli.commands.command import VERBOSE, YES, Command, option, stack_of, switch
+from galera_swarm.cli.commands.command import FILE, VERBOSE, YES, Command, Namespace, stack_of, switch
 from galera_swarm.cli.commands.confirmation import agrees, confirm_outside_sandbox, needs_confirmation
+from galera_swarm.launcher.parsing import Argument, Option
 
 
 def _up(options: Namespace) -> None:
@@ -159,14 +158,14 @@ COMMANDS = (
         "on the servers, and never overwrites a newer state. Without --server it tries the servers of the\n"
         "stack file, or those in the SoftLayer account.",
         options=(
-            option(
+            Option(
                 "--server",
                 default="",
                 metavar="USER@HOST",
                 variable="SERVER",
                 help="a server of the stack, with :PORT if needed",
             ),
-            option("--file", type=Path, variable="FILE", help="a copy from the backup repository instead"),
+            Option("--file", type=FILE, variable="FILE", help="a copy from the backup repository instead"),
             YES,
         ),
         run=_recover_state,
@@ -198,7 +197,7 @@ COMMANDS = (
         name="sandbox",
         summary="Manage the sandbox, the SoftLayer emulation on this machine",
         details="Commands: up, down, status, logs, ssh, plain, fault, images, check, serve. Each has --help.",
-        options=(option("words", nargs=REMAINDER, metavar="COMMAND", help="with its arguments"),),
+        options=(Argument("words", "with its arguments", nargs=-1, metavar="COMMAND"),),
         in_project=False,
         is_target=False,
         uses_ssh=False,

@@ -1,19 +1,15 @@
 """Declares the `galera-swarm` commands that test the alerts, find slow queries and collect a bug report."""
 
 import json
-from argparse import ArgumentTypeError, Namespace
-from pathlib import Path
 
-from galera_swarm.cli.commands.command import JSON, Command, option, stack_of, switch
+import click
+
+from galera_swarm.cli.commands.command import FILE, JSON, Command, Namespace, stack_of, switch
+from galera_swarm.launcher.parsing import Option
 from galera_swarm.workstation.errors import PartlyDoneError
 from galera_swarm.workstation.terminal.layout import show
 
-
-def _positive(text: str) -> int:
-    if not text.isdecimal() or int(text) < 1:
-        message = f"{text} is not a positive whole number"
-        raise ArgumentTypeError(message)
-    return int(text)
+_POSITIVE = click.IntRange(min=1)
 
 
 def _test_alert(options: Namespace) -> int:
@@ -56,15 +52,15 @@ COMMANDS = (
         summary="List the queries that took the most time, summed over all members",
         details="It needs database.queryStatistics. Without --seconds it counts since each member started.",
         options=(
-            option(
+            Option(
                 "--seconds",
-                type=_positive,
+                type=_POSITIVE,
                 default=0,
                 metavar="N",
                 variable="FOR",
                 help="measure only the next N seconds",
             ),
-            option("--limit", type=_positive, default=10, metavar="N", help="list N queries (default: 10)"),
+            Option("--limit", type=_POSITIVE, default=10, metavar="N", help="list N queries (default: 10)"),
             switch("--all", "include sessions in a system database or in none, such as health checks", "ALL"),
             JSON,
         ),
@@ -75,11 +71,11 @@ COMMANDS = (
         summary="Write an archive for a bug report: configuration, status, logs and versions",
         details="The stack's secrets are removed. It also works when servers are down or `up` has failed.",
         options=(
-            option(
-                "--file", type=Path, metavar="FILE", variable="FILE", help="where to write the .tar.gz file"
+            Option(
+                "--file", type=FILE, metavar="FILE", variable="FILE", help="where to write the .tar.gz file"
             ),
-            option(
-                "--lines", type=_positive, default=2000, metavar="N", help="lines of each log (default: 2000)"
+            Option(
+                "--lines", type=_POSITIVE, default=2000, metavar="N", help="lines of each log (default: 2000)"
             ),
         ),
         run=_report,

@@ -1,10 +1,10 @@
 """Declares the `galera-swarm` commands for the stack's etcd cluster."""
 
-from argparse import Namespace
 from pathlib import Path
 
-from galera_swarm.cli.commands.command import YES, Command, option, stack_of, switch
+from galera_swarm.cli.commands.command import FILE, YES, Command, Namespace, stack_of, switch
 from galera_swarm.cli.commands.confirmation import confirm_outside_sandbox
+from galera_swarm.launcher.parsing import Option
 
 
 def _snapshot(options: Namespace) -> None:
@@ -33,10 +33,10 @@ def _defrag(options: Namespace) -> None:
         defragment(members)
 
 
-_FILE = option(
+_FILE = Option(
     "--file",
-    type=Path,
-    default="etcd.snapshot",
+    type=FILE,
+    default=Path("etcd.snapshot"),
     variable="FILE",
     help="the snapshot, relative to the project (default: etcd.snapshot)",
 )

@@ -1,12 +1,14 @@
 """Declares the `galera-swarm` commands that inspect a running stack, or connect to it."""
 
 import json
-from argparse import REMAINDER, Namespace
 from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
-from galera_swarm.cli.commands.command import JSON, Command, option, stack_of, switch
+import click
+
+from galera_swarm.cli.commands.command import JSON, Command, Namespace, stack_of, switch
+from galera_swarm.launcher.parsing import Argument, Option
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.terminal.device import device_of
 
@@ -76,6 +78,11 @@ def _connect(options: Namespace) -> None:
     show(stack.outputs(), declared_users(stack.resources()), request)
 
 
+def _pass_to_client(context: click.Context, option: click.Parameter, is_given: bool) -> None:
+    """Collect the client's options in the order in which they were typed."""
+    context.params.setdefault("output", []).extend(option.opts[-1:] if is_given else ())
+
+
 def _sql(options: Namespace) -> int:
     from galera_swarm.cli.operations.shell.sql import run_sql
 
@@ -85,7 +92,7 @@ def _sql(options: Namespace) -> int:
         statement=options.execute,
         member=options.member,
         database=options.database,
-        output=options.output or (),
+        output=options.output,
     )
 
 
@@ -143,7 +150,7 @@ COMMANDS = (
         name="output",
         summary="Print the stack's outputs: addresses, certificates, passwords",
         options=(
-            option("name", nargs="?", metavar="NAME", help="print only this output, in full"),
+            Argument("name", "print only this output, in full", required=False),
             switch("--show-secrets", "print secrets instead of [secret]"),
             switch("--json", "print JSON"),
         ),
@@ -157,14 +164,14 @@ COMMANDS = (
         details="Formats: an option file for the `mariadb` client, a JDBC URL, code for SQLAlchemy and Go,\n"
         "an HAProxy configuration for the application's host, and the CA certificate. None holds a password.",
         options=(
-            option("--user", metavar="NAME", help="the account (default: the first declared, or root)"),
-            option("--database", metavar="NAME", help="the database (default: the one in its grants)"),
+            Option("--user", metavar="NAME", help="the account (default: the first declared, or root)"),
+            Option("--database", metavar="NAME", help="the database (default: the one in its grants)"),
             switch("--reader", "use the reader port instead of the writer port"),
-            option("--host", metavar="NAME", help="use only this name, such as a DNS name of the virtual IP"),
-            option("--ca-file", metavar="PATH", help="where the application keeps the CA (default: ca.pem)"),
-            option(
+            Option("--host", metavar="NAME", help="use only this name, such as a DNS name of the virtual IP"),
+            Option("--ca-file", metavar="PATH", help="where the application keeps the CA (default: ca.pem)"),
+            Option(
                 "--format",
-                choices=("mariadb", "jdbc", "sqlalchemy", "go", "haproxy", "ca"),
+                type=click.Choice(("mariadb", "jdbc", "sqlalchemy", "go", "haproxy", "ca")),
                 help="print only this, ready to save",
             ),
         ),
@@ -180,11 +187,11 @@ COMMANDS = (
         "`source FILE` and LOAD DATA LOCAL read files on this machine; in the interactive shell, that needs\n"
         "the `mariadb` client to be installed here.",
         options=(
-            option("database", nargs="?", default="", metavar="DATABASE", help="the default database"),
-            option("-e", "--execute", metavar="STATEMENT", help="run this and exit"),
-            option("--member", default="", metavar="NAME", help="connect to this member, not to the writer"),
+            Argument("database", "the default database", required=False, default=""),
+            Option("-e", "--execute", metavar="STATEMENT", help="run this and exit"),
+            Option("--member", default="", metavar="NAME", help="connect to this member, not to the writer"),
             *(
-                option(short, name, action="append_const", const=name, dest="output", help=text)
+                Option(short, name, is_flag=True, expose_value=False, callback=_pass_to_client, help=text)
                 for short, name, text in (
                     ("-N", "--skip-column-names", "omit the column names"),
                     ("-B", "--batch", "print tab-separated rows"),
@@ -204,8 +211,8 @@ COMMANDS = (
         summary="Open a root shell on a server, or run a command there",
         details="Exits with the exit code of the command. Put -- before a command that has a --stack option.",
         options=(
-            option("server", metavar="SERVER", help="the name of a server, or of a member that runs on it"),
-            option("words", nargs=REMAINDER, metavar="COMMAND", help="run this instead of a shell"),
+            Argument("server", "the name of a server, or of a member that runs on it"),
+            Argument("words", "run this instead of a shell", nargs=-1, metavar="COMMAND"),
         ),
         is_target=False,
         run=_ssh,
@@ -216,7 +223,7 @@ COMMANDS = (
         details="It connects over SSH to the first manager that answers, and exits with the client's code.\n"
         "`docker stack deploy` also gets the declared users' passwords and the CA as Docker secrets\n"
         "(docs/how-to/compose.md). Put -- before a command that starts with an option, or has --stack or --.",
-        options=(option("words", nargs=REMAINDER, metavar="COMMAND", help="such as: service ls"),),
+        options=(Argument("words", "such as: service ls", nargs=-1, metavar="COMMAND"),),
         is_target=False,
         run=_docker,
     ),
@@ -225,11 +232,9 @@ COMMANDS = (
         summary="Print the logs of a member or service, including its earlier containers",
         details="It reads them on each server, so it also works while the swarm has no quorum.",
         options=(
-            option("name", metavar="NAME", help="a member or swarm service, as `status` lists them"),
-            option(
-                "-f", "--follow", action="store_true", help="keep printing, across restarts, until Ctrl-C"
-            ),
-            option("--since", metavar="TIME", help='30s, 10m, 2h, 1d, or a time: "2026-12-18 16:20" (UTC)'),
+            Argument("name", "a member or swarm service, as `status` lists them"),
+            Option("-f", "--follow", is_flag=True, help="keep printing, across restarts, until Ctrl-C"),
+            Option("--since", metavar="TIME", help='30s, 10m, 2h, 1d, or a time: "2026-12-18 16:20" (UTC)'),
             switch("--slow", "print a member's slow log instead"),
             switch("--audit", "print a member's audit log instead"),
         ),

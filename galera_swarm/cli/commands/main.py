@@ -4,20 +4,21 @@ import atexit
 import gc
 import os
 import sys
-from argparse import Namespace
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext
 
-from galera_swarm.cli.commands.command import Command
-from galera_swarm.cli.commands.tree import COMMANDS, overview, parse
+from click import UsageError
+
+from galera_swarm.cli.commands.command import Command, Namespace
+from galera_swarm.cli.commands.tree import TREE, parse
+from galera_swarm.launcher.parsing import COMPLETE
+from galera_swarm.streams import is_write_failure, run_with_streams
 from galera_swarm.workstation.bootstrap import UPDATING
 from galera_swarm.workstation.errors import PartlyDoneError, explained
 from galera_swarm.workstation.proxies import proxy_variables
-from galera_swarm.workstation.terminal.streams import is_write_failure, print_error, run_with_streams
+from galera_swarm.workstation.terminal.layout import print_error
 
 FAILED, PARTLY_DONE, INTERRUPTED = 1, 5, 130
-#: The hidden command with which the installed `galera-swarm` completes a command line.
-COMPLETE = "complete-words"
 #: The hidden command with which the Makefile has its command line checked.
 CHECK_MAKE = "check-make"
 #: The commands that run under the stack's lock. `up`, `refresh`, `down` and `patch` take it themselves.
@@ -33,11 +34,11 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
 
 
 def _run(words: Sequence[str], *, enter: bool) -> int:
-    if not words or words[0] in ("-h", "--help", "help"):
-        print(overview())
+    if os.environ.get(COMPLETE):
+        TREE.complete(os.environ[COMPLETE])
         return 0
-    if words[0] == COMPLETE:
-        print("\n".join(_completions(words[1:])))
+    if not words or words[0] in ("-h", "--help", "help"):
+        print(TREE.overview())
         return 0
     gc.set_threshold(50_000)  # imports create many objects and little garbage
     atexit.register(gc.freeze)  # skips the collection at exit, 0.2 s after `status`
@@ -65,7 +66,7 @@ def _run(words: Sequence[str], *, enter: bool) -> int:
     except Exception as exc:  # no command ends in a traceback
         if is_write_failure(exc):
             raise
-        print_error(f"{who}: {explained(exc)}")
+        print_error(f"{who}: {exc if isinstance(exc, UsageError) else explained(exc)}")
         for note in getattr(exc, "__notes__", ()):
             print(note, file=sys.stderr)
         return PARTLY_DONE if isinstance(exc, PartlyDoneError) else FAILED
@@ -90,19 +91,3 @@ def _lock(command: Command, options: Namespace) -> AbstractContextManager[object
     from galera_swarm.cli.operations.lifecycle.exclusive import locked
 
     return locked(EngineStack.open(options.stack), command.name)
-
-
-def _completions(before: Sequence[str]) -> list[str]:
-    """Return what may follow these words, each with its description after a tab."""
-    if not before:
-        return [f"{command.name}\t{command.summary}" for command in COMMANDS.values()]
-    options = COMMANDS[before[0]].options if before[0] in COMMANDS else ()
-    flags = [
-        f"{option.names[-1]}\t{option.settings['help']}"
-        for option in options
-        if option.names[-1].startswith("--")
-    ]
-    choices = [
-        choice for option in options for choice in option.settings.get("choices", ()) if len(before) == 1
-    ]
-    return [*choices, *flags, "--stack\tthe stack"] if before[0] in COMMANDS else []

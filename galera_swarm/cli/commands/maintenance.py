@@ -1,11 +1,11 @@
 """Declares the `galera-swarm` commands that patch the servers, and repair a broken server."""
 
-from argparse import Namespace
 from dataclasses import replace
 from functools import partial
 
-from galera_swarm.cli.commands.command import YES, Command, option, stack_of, switch
+from galera_swarm.cli.commands.command import YES, Command, Namespace, stack_of, switch
 from galera_swarm.cli.commands.confirmation import agrees, confirm_outside_sandbox, needs_confirmation
+from galera_swarm.launcher.parsing import Option
 from galera_swarm.workstation.errors import ToolError
 
 
@@ -86,7 +86,7 @@ COMMANDS = (
         options=(
             switch("--reboot", "reboot every server, even without updates", "REBOOT"),
             switch("--dry-run", "only list the pending updates and reboots", "DRY_RUN"),
-            option("--server", default="", metavar="NAME", variable="SERVER", help="only this server"),
+            Option("--server", default="", metavar="NAME", variable="SERVER", help="only this server"),
             switch("--allow-downtime", "also patch a server that a quorum cannot spare", "ALLOW_DOWNTIME"),
         ),
         run=_patch,
@@ -97,7 +97,7 @@ COMMANDS = (
         details="It refuses unless all other servers are healthy. It resets Docker on the server, repeats\n"
         "the host preparation, and runs `up`. If it is interrupted, run it again.",
         options=(
-            option("--server", default="", metavar="NAME", variable="SERVER", help="the broken server"),
+            Option("--server", default="", metavar="NAME", variable="SERVER", help="the broken server"),
             switch("--reset-docker", "also delete all Docker images and networks there", "RESET_DOCKER"),
             switch("--erase-disk", "erase its data disk if that cannot be mounted or read", "ERASE_DISK"),
             YES,

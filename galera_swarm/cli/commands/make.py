@@ -13,21 +13,15 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from galera_swarm.cli.commands import variables
-from galera_swarm.cli.commands.arguments import (
-    NOT_NARROWING,
-    as_options,
-    can_destroy,
-    suggestion,
-    unknown_word,
-    variables_of,
-)
+from galera_swarm.cli.commands.arguments import NOT_NARROWING, as_options, can_destroy
 from galera_swarm.cli.commands.command import Command
 from galera_swarm.cli.commands.tree import COMMANDS
+from galera_swarm.launcher.parsing import suggestion
 from galera_swarm.workstation.errors import ToolError
 
 _TARGETS = {name: command for name, command in COMMANDS.items() if command.is_target}
 #: The variables that limit a destructive command, such as TABLE. Ignoring one would destroy too much.
-_NARROWING = {name for target in _TARGETS.values() if can_destroy(target) for name in variables_of(target)}
+_NARROWING = {name for target in _TARGETS.values() if can_destroy(target) for name in target.variables}
 _NARROWING -= NOT_NARROWING
 _MAKES_OWN = ("SHELL", "MAKEFLAGS", "MAKEOVERRIDES")
 
@@ -52,12 +46,12 @@ def check(target: str, goals: Sequence[str], typed: Sequence[str], makefiles: Se
     for command in commands:
         as_options(
             command,
-            [f"{variable}={os.environ.get(variable, '')}" for variable in typed if _takes(command, variable)],
+            [
+                f"{variable}={os.environ.get(variable, '')}"
+                for variable in typed
+                if variable in command.variables
+            ],
         )
-
-
-def _takes(command: Command, name: str) -> bool:
-    return name in variables_of(command)
 
 
 def _check_variable(
@@ -65,15 +59,16 @@ def _check_variable(
 ) -> None:
     if is_referenced and (has_other_goal or name not in _NARROWING):
         return  # the user's own rules read it
-    is_taken = any(_takes(command, name) for command in commands)
+    assignment = f"{name}="
+    is_taken = any(name in command.variables for command in commands)
     if get_close_matches(name.upper(), _NARROWING, cutoff=0.8):
         for command in commands:
-            if can_destroy(command) and not _takes(command, name):
-                raise unknown_word(command, f"{name}=")
+            if can_destroy(command) and name not in command.variables:
+                raise command.unknown(assignment)
     # A calling make passes all its variables on, and the user's own targets may start programs that read any.
     is_nested = int(os.environ.get("MAKELEVEL", "1")) > 1
     if not (is_taken or has_other_goal or is_nested):
-        raise unknown_word(commands[0], f"{name}=")
+        raise commands[0].unknown(assignment)
 
 
 def _check_goals(goals: Sequence[str], commands: Sequence[Command], makefile: str) -> None:
@@ -83,7 +78,7 @@ def _check_goals(goals: Sequence[str], commands: Sequence[Command], makefile: st
             message = "`help` cannot be combined with a target that changes the stack; nothing was changed"
             raise ToolError(message, "make help")
         if not any(fnmatchcase(goal, target.replace("%", "*")) for target in known):
-            options = [f"{name}=" for command in commands for name in variables_of(command)]
+            options = [f"{name}=" for command in commands for name in command.variables]
             message = f"there is no target {goal}{suggestion(goal, [*known, *options])}; nothing was changed"
             raise ToolError(message, "make help; options are written NAME=value, such as STACK=prod")
 

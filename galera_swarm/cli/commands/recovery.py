@@ -3,10 +3,9 @@
 A parked member runs no database server, because it cannot start safely without such a decision.
 """
 
-from argparse import Namespace
-
-from galera_swarm.cli.commands.command import YES, Command, option, stack_of
+from galera_swarm.cli.commands.command import YES, Command, Namespace, stack_of
 from galera_swarm.cli.commands.confirmation import agrees
+from galera_swarm.launcher.parsing import Option
 
 
 def _promote(options: Namespace) -> None:
@@ -46,8 +45,8 @@ def _force_bootstrap(options: Namespace) -> None:
 
 
 _OPTIONS = (
-    option("--member", default="", metavar="NAME", variable="MEMBER", help="this member, if that is safe"),
-    option("--force", default="", metavar="NAME", variable="FORCE", help="this member, even if data is lost"),
+    Option("--member", default="", metavar="NAME", variable="MEMBER", help="this member, if that is safe"),
+    Option("--force", default="", metavar="NAME", variable="FORCE", help="this member, even if data is lost"),
     YES,
 )
 _CONFIRMS_FIRST = (

@@ -1,7 +1,8 @@
 """Prints docs/reference/commands.md: `python -m galera_swarm.cli.commands.reference`."""
 
-from galera_swarm.cli.commands.command import JSON, VERBOSE, YES, Option
-from galera_swarm.cli.commands.tree import GROUPS, parser_of
+from galera_swarm.cli.commands.command import JSON, STACK, VERBOSE, YES
+from galera_swarm.cli.commands.tree import GROUPS
+from galera_swarm.launcher.parsing import Argument, Option, usage_of
 
 _HEAD = """\
 # Commands
@@ -83,8 +84,8 @@ targets, and those of a calling make, pass unless they look like such a variable
 """
 
 
-def _name(option: Option) -> str:
-    return option.names[-1] if option.names[0][0] == "-" else str(option.settings.get("metavar", "ACTION"))
+def _name(option: Option | Argument) -> str:
+    return option.opts[-1] if isinstance(option, Option) else str(option.metavar)
 
 
 def markdown() -> str:
@@ -99,11 +100,11 @@ def markdown() -> str:
                 parts.append(
                     "\n".join(f"  {line}" if line.startswith("  ") else line for line in lines) + "\n"
                 )
-            usage = " ".join(parser_of(command).format_usage().split()[1:])
-            if command.options:
-                parts.append(f"```text\n{usage.replace(' [-h]', '').replace(' [-s NAME]', '')}\n```\n")
-            if own := [option for option in command.options if option not in (YES, VERBOSE, JSON)]:
-                parts.append("".join(f"- `{_name(option)}`: {option.settings['help']}\n" for option in own))
+            options = sorted(command.options[:-1], key=lambda each: isinstance(each, Argument))
+            if usage := " ".join(map(usage_of, options)):
+                parts.append(f"```text\ngalera-swarm {command.name} {usage}\n```\n")
+            if own := [option for option in command.options if option not in (YES, VERBOSE, JSON, STACK)]:
+                parts.append("".join(f"- `{_name(option)}`: {option.help}\n" for option in own))
     return "\n".join(parts)
 
 

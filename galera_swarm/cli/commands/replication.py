@@ -1,10 +1,10 @@
 """Declares the `galera-swarm` commands for a cluster that replicates from another server, its source."""
 
-from argparse import Namespace
 from functools import partial
 
-from galera_swarm.cli.commands.command import YES, Command, option, stack_of, switch
+from galera_swarm.cli.commands.command import YES, Command, Namespace, stack_of, switch
 from galera_swarm.cli.commands.confirmation import agrees
+from galera_swarm.launcher.parsing import Option
 
 
 def _cutover(options: Namespace) -> int:
@@ -47,9 +47,9 @@ COMMANDS = (
         details="For a replica that has diverged, such as the old primary after `cutover --force`.\n"
         "It refuses if this cluster may have the only copy of the data.",
         options=(
-            option(
+            Option(
                 "--table",
-                action="append",
+                repeatable=True,
                 metavar="DB.TABLE",
                 variable="TABLE",
                 help="copy only this table; can be repeated",

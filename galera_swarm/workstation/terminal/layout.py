@@ -4,6 +4,7 @@ In a pipe, a table has all its columns, and no line is wrapped. In a terminal th
 optional columns; if the others still do not fit, it becomes one record after another.
 """
 
+import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import zip_longest
 
@@ -51,6 +52,11 @@ Part = str | Table
 def show(*parts: Part) -> None:
     """Print paragraphs and tables on stdout, unbuffered."""
     print("\n".join(lay_out(parts, device_of())), flush=True)
+
+
+def print_error(text: str) -> None:
+    """Print a message on stderr."""
+    print("\n".join(lay_out([text], device_of(sys.stderr))), file=sys.stderr)
 
 
 def lay_out(parts: Iterable[Part], device: Device) -> list[str]:

@@ -8,6 +8,7 @@ from itertools import takewhile
 from pathlib import Path
 from unittest import mock
 
+import click
 import pytest
 
 from galera_swarm.cli.commands.tree import COMMANDS, parse
@@ -42,13 +43,13 @@ def printed(markdown: str) -> Iterator[list[str]]:
 def is_accepted(words: list[str]) -> bool:
     try:
         with mock.patch.dict(os.environ):
-            if words[0] in (*command_line.OWN, "--help"):
-                command_line._parser().parse_args(words)
-            elif parse(words)[0].name == "sandbox":
+            if words[0] in command_line.OWN:
+                command_line.OWN[words[0]].read(words[1:])
+            elif words != ["--help"] and parse(words)[0].name == "sandbox":
                 build_parser().parse_args(words[1:])
     except SystemExit as ended:
         return not ended.code
-    except ToolError:
+    except (ToolError, click.UsageError):
         return False
     return True
 

@@ -137,7 +137,7 @@ def test_help_lists_the_own_commands_and_those_of_the_project(
 ) -> None:
     assert main(["--help"]) == 0
     overview = output(capsys)
-    assert f"  new                {command_line.OWN['new']}\n" in overview
+    assert f"  new                {command_line.OWN['new'].summary}\n" in overview
     assert f"{project}|--help\n" in overview
     assert main([]) == 2
     for own in command_line.OWN:

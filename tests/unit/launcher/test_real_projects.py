@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from galera_swarm.launcher import command_line, completion, pin
+from galera_swarm.launcher import pin
 from tests.unit.launcher.repository import put, released, tree
 from tests.unit.workstation.old_python import python, started
 
@@ -236,20 +236,14 @@ def test_an_old_python_is_left_before_our_code_is_read(project: Path, tmp_path: 
         (["up", "--stack", ""], ["dev"]),
         (["completion", "f"], ["fish"]),
         (["new", ""], []),
+        (["update", "--b"], ["--back"]),
+        (["promote", "--m"], ["--member"]),
         (["-C", "..", "u"], ["update"]),
     ],
 )
-def test_completion_offers_what_can_come_next(
-    installed: Path, monkeypatch: pytest.MonkeyPatch, words: list[str], expected: list[str]
-) -> None:
-    monkeypatch.chdir(installed)
-    assert sorted(line.split("\t")[0] for line in completion.candidates(words, command_line.OWN)) == expected
-
-
-def test_bash_completes(installed: Path) -> None:
+def test_bash_offers_what_can_come_next(installed: Path, words: list[str], expected: list[str]) -> None:
     asking = (
-        'PATH="$PWD/.venv/bin:$PATH"; eval "$(galera-swarm completion bash)"'
-        "; COMP_WORDS=(galera-swarm promote --m) COMP_CWORD=2"
-        '; _galera_swarm; printf "%s\\n" "${COMPREPLY[@]}"'
+        'PATH="$PWD/.venv/bin:$PATH"; eval "$(galera-swarm completion bash)"; COMP_WORDS=("$0" "$@")'
+        '; COMP_CWORD=$#; _galera_swarm_completion "$0"; echo "${COMPREPLY[@]}"'
     )
-    assert run("bash", "-c", asking, cwd=installed) == "--member\n"
+    assert sorted(run("bash", "-c", asking, "galera-swarm", *words, cwd=installed).split()) == expected

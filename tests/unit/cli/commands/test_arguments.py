@@ -8,8 +8,8 @@ from unittest import mock
 import pytest
 
 from galera_swarm.cli.commands import variables
-from galera_swarm.cli.commands.arguments import NOT_NARROWING, can_destroy, changes_anything, variables_of
-from galera_swarm.cli.commands.command import STACK, YES
+from galera_swarm.cli.commands.arguments import NOT_NARROWING, can_destroy
+from galera_swarm.cli.commands.command import YES
 from galera_swarm.cli.commands.main import LOCKING, main
 from galera_swarm.cli.commands.tree import COMMANDS, parse
 from galera_swarm.launcher import command_line
@@ -19,9 +19,9 @@ from galera_swarm.workstation.checkout import ROOT
 from galera_swarm.workstation.errors import ToolError
 
 TARGETS = [name for name, command in COMMANDS.items() if command.is_target]
-CHANGING = [name for name, command in COMMANDS.items() if changes_anything(command)]
+CHANGING = [name for name, command in COMMANDS.items() if command.changes_anything]
 DESTRUCTIVE = [name for name, command in COMMANDS.items() if can_destroy(command)]
-ALL_VARIABLES = {variable for command in COMMANDS.values() for variable in variables_of(command)}
+ALL_VARIABLES = {variable for command in COMMANDS.values() for variable in command.variables}
 
 
 @pytest.fixture(autouse=True)
@@ -31,13 +31,13 @@ def empty_environment():
 
 
 def flags_of(name):
-    return [option for option in (*COMMANDS[name].options, STACK) if option.names[0].startswith("-")]
+    return set(COMMANDS[name].flags.values())
 
 
 def refusal(name, *words):
     """Return the error for the command with these words and its required arguments."""
     required = [option for option in COMMANDS[name].options if option not in flags_of(name)]
-    rest = [option.settings.get("choices", "x")[0] for option in required if "nargs" not in option.settings]
+    rest = [getattr(option.type, "choices", "x")[0] for option in required if option.required]
     with pytest.raises(ToolError, match="nothing was changed") as refused:
         parse([name, *words, *rest])
     return str(refused.value)
@@ -50,7 +50,7 @@ def test_whatever_locks_the_stack_or_asks_counts_as_destructive():
 
 @pytest.mark.parametrize("name", TARGETS)
 def test_the_variables_of_other_commands_and_stray_words_are_refused(name):
-    for variable in ALL_VARIABLES - variables_of(COMMANDS[name]).keys():
+    for variable in ALL_VARIABLES - COMMANDS[name].variables.keys():
         assert f"does not take {variable} " in refusal(name, f"{variable}=1")
     assert "does not take prod" in refusal(name, "prod")
     assert "an empty argument" in refusal(name, "")
@@ -59,7 +59,7 @@ def test_the_variables_of_other_commands_and_stray_words_are_refused(name):
 @pytest.mark.parametrize("name", COMMANDS)
 def test_a_misspelt_option_gets_the_nearest_one(name):
     for flag in flags_of(name):
-        assert f"did you mean {flag.names[-1]}?" in refusal(name, f"{flag.names[-1]}x")
+        assert f"did you mean {flag.opts[-1]}?" in refusal(name, f"{flag.opts[-1]}x")
         if flag.variable and name in TARGETS:
             for typed in (f"{flag.variable}X", flag.variable.lower()):
                 assert f"did you mean {flag.variable}?" in refusal(name, f"{typed}=1")
@@ -71,7 +71,7 @@ def test_an_empty_value_is_refused(name, empty):
     for flag in flags_of(name):
         forms = [[f"{flag.variable}={empty}"]] if flag.variable and name in TARGETS else []
         if flag.takes_value:
-            forms += [[f"{flag.names[-1]}={empty}"], *([flag, empty] for flag in flag.names)]
+            forms += [[f"{flag.opts[-1]}={empty}"], *([flag, empty] for flag in flag.opts)]
         for words in forms:
             assert "set but empty" in refusal(name, *words)
     os.environ["STACK"] = empty
@@ -81,13 +81,13 @@ def test_an_empty_value_is_refused(name, empty):
 @pytest.mark.parametrize("name", CHANGING)
 def test_a_second_value_does_not_replace_the_first(name):
     for flag in flags_of(name):
-        if "action" not in flag.settings:
-            assert "given twice" in refusal(name, flag.names[0], "1", f"{flag.names[-1]}=2")
+        if flag.takes_value and not flag.repeatable:
+            assert "given twice" in refusal(name, flag.opts[0], "1", f"{flag.opts[-1]}=2")
 
 
 @pytest.mark.parametrize("name", DESTRUCTIVE)
 def test_a_narrowing_variable_in_the_environment_is_not_ignored(name):
-    own = variables_of(COMMANDS[name]).keys() - NOT_NARROWING - {"STACK"}
+    own = COMMANDS[name].variables.keys() - NOT_NARROWING - {"STACK"}
     for variable in {*own, "DRY_RUN"}:
         with mock.patch.dict(os.environ, {variable: "1"}):
             assert f"{variable} is set, but" in refusal(name)
@@ -137,9 +137,6 @@ def test_a_command_that_only_reads_accepts_empty_values():
 @pytest.mark.parametrize(
     ("program", "line", "problem"),
     [
-        (command_line._parse, "update DRY_RUN=1", "did you mean --dry-run?"),
-        (command_line._parse, "new ''", "is empty"),
-        (command_line._parse, "new db --name=", "is empty"),
         (sandbox.parse, "down --ohters", "did you mean --others?"),
         (sandbox.parse, "fault add --hostname ''", "set but empty"),
     ],
@@ -148,6 +145,29 @@ def test_the_commands_outside_the_tree(capsys, program, line, problem):
     with pytest.raises(SystemExit, match="2"):
         program(shlex.split(line))
     assert problem in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("line", "problem"),
+    [
+        ("update DRY_RUN=1", "did you mean --dry-run?"),
+        ("update --dry", "did you mean --dry-run?"),
+        ("new ''", "set but empty"),
+        ("new db --name=", "set but empty"),
+        ("new db --name a --name b", "given twice"),
+    ],
+)
+def test_the_installed_commands_own_are_as_strict(capsys, monkeypatch, tmp_path, line, problem):
+    monkeypatch.chdir(tmp_path)
+    assert command_line.main(shlex.split(line)) == 2
+    assert problem in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("name", CHANGING)
+def test_an_option_is_not_taken_for_a_missing_value(name):
+    for flag in flags_of(name):
+        if flag.takes_value:
+            assert "needs a value" in refusal(name, flag.opts[-1], "--yes")
 
 
 @pytest.mark.parametrize("words", [["--stack", ""], ["--stack=", "--yes"], ["-s", ""]])
@@ -169,11 +189,11 @@ def test_the_default_stack_is_not_changed_while_pulumis_variable_names_another(n
 
 @pytest.mark.parametrize("name", [name for name in CHANGING if name in TARGETS])
 def test_a_switch_cannot_be_both_on_and_off(name):
-    for variable, option in variables_of(COMMANDS[name]).items():
+    for variable, option in COMMANDS[name].variables.items():
         if not option.takes_value:
             assert "given twice" in refusal(name, f"{variable}=1", f"{variable}=0")
-            assert "given twice" in refusal(name, f"{variable}=no", option.names[-1])
-            assert parse([name, f"{variable}=1", option.names[-1]]) == parse([name, option.names[-1]])
+            assert "given twice" in refusal(name, f"{variable}=no", option.opts[-1])
+            assert parse([name, f"{variable}=1", option.opts[-1]]) == parse([name, option.opts[-1]])
 
 
 @pytest.mark.parametrize("command", ["up", "down"])

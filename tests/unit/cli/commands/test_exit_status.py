@@ -8,13 +8,13 @@ import ast
 import json
 import re
 from contextlib import nullcontext
-from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
 
 from galera_swarm.cli.client.hosts import Host
 from galera_swarm.cli.client.stack import DeployedStack
+from galera_swarm.cli.commands.command import Command
 from galera_swarm.cli.commands.main import main
 from galera_swarm.cli.commands.tree import COMMANDS
 from galera_swarm.cli.operations.backup import archiving
@@ -121,7 +121,7 @@ def fake_ssh(monkeypatch, tmp_path):
 
 def test_an_unexpected_error_is_named_and_its_traceback_is_in_a_private_file(monkeypatch, capsys, tmp_path):
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    broken = replace(COMMANDS["backup"], run=lambda _: int("Good morning"), uses_ssh=False)
+    broken = Command(name="backup", summary="", run=lambda _: int("Good morning"), uses_ssh=False)
     monkeypatch.setitem(COMMANDS, "backup", broken)
     assert main(["backup"], enter=False) == 1
     (log,) = tmp_path.glob("*.log")
@@ -148,7 +148,7 @@ def test_partly_done_has_its_own_status_and_names_the_missing_parts(monkeypatch,
     def run(_options):
         raise error
 
-    monkeypatch.setitem(COMMANDS, "backup", replace(COMMANDS["backup"], run=run, uses_ssh=False))
+    monkeypatch.setitem(COMMANDS, "backup", Command(name="backup", summary="", run=run, uses_ssh=False))
     assert main(["backup"], enter=False) == status
     assert capsys.readouterr() == ("", f"galera-swarm backup: {text}")
 
@@ -157,7 +157,7 @@ def test_partly_done_has_its_own_status_and_names_the_missing_parts(monkeypatch,
     "name", [n for n, command in COMMANDS.items() if command.uses_ssh and n not in NOT_ON_OUTPUTS]
 )
 def test_no_command_succeeds_while_no_server_answers(fake_ssh, name):
-    yes = [option.names[0] for option in COMMANDS[name].options if "--yes" in option.names]
+    yes = [option.opts[0] for option in COMMANDS[name].options if "--yes" in option.opts]
     assert main([name, *yes, *ARGUMENTS.get(name, [])], enter=False) != 0
     assert fake_ssh.with_name("tried").exists(), "it failed too early: extend OUTPUTS or ARGUMENTS"
 

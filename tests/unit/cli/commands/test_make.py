@@ -6,7 +6,6 @@ import sys
 
 import pytest
 
-from galera_swarm.cli.commands.arguments import variables_of
 from galera_swarm.cli.commands.tree import COMMANDS, parse
 from galera_swarm.workstation.checkout import ROOT
 
@@ -85,7 +84,7 @@ def test_make_variables(make, words, shell, expected):
 
 @pytest.mark.parametrize("name", [name for name in TARGETS if name != "setup"])
 def test_every_variable_reaches_its_command(make, name):
-    words = [name, *(f"{variable}=1" for variable in variables_of(COMMANDS[name]))]
+    words = [name, *(f"{variable}=1" for variable in COMMANDS[name].variables)]
     assert make(*words).stdout.strip() == str(parse(words)[1])
 
 

@@ -14,7 +14,7 @@ SQL = """
 import io, sys
 from contextlib import nullcontext
 from galera_swarm.cli.operations.shell.sql import _Batch
-from galera_swarm.workstation.terminal.streams import run_with_streams
+from galera_swarm.streams import run_with_streams
 client = lambda *_: nullcontext(["sh", "-c", "seq 100000 2>/dev/null; true"])
 sys.exit(run_with_streams("galera-swarm", lambda: _Batch(client).run(io.BytesIO(), [])))
 """
@@ -66,7 +66,7 @@ def test_a_full_disk_is_a_failure_with_one_line(program: str) -> None:
 )
 def test_output_follows_the_locale_and_loses_nothing(variables: dict[str, str], expected: bytes) -> None:
     program = (
-        "from galera_swarm.workstation.terminal.streams import run_with_streams\n"
+        "from galera_swarm.streams import run_with_streams\n"
         f"run_with_streams('', lambda: print({'2 → 4 … café 表'!a}))"
     )
     assert run(["-c", program], subprocess.PIPE, **variables).stdout == expected

@@ -3,16 +3,17 @@
 import io
 import subprocess
 import sys
-from argparse import Namespace
 from contextlib import nullcontext
 from unittest.mock import Mock
 
 import pytest
 
 from galera_swarm.cli.commands import reference
+from galera_swarm.cli.commands.command import Namespace
 from galera_swarm.cli.commands.confirmation import agrees
 from galera_swarm.cli.commands.main import LOCKING, main
 from galera_swarm.cli.commands.tree import COMMANDS, parse
+from galera_swarm.launcher import command_line
 from galera_swarm.workstation.checkout import ROOT
 from galera_swarm.workstation.errors import ToolError
 
@@ -36,6 +37,16 @@ def no_stack_from_the_shell(monkeypatch):
         (["sql", "shop", "-e", "SET @A=1"], {"database": "shop", "execute": "SET @A=1"}),
         (["config", "set", "--secret", "a.b", "YES=1"], {"key": "a.b", "value": "YES=1", "secret": True}),
         (["config", "set", "a.b", "--stack", "prod", "5"], {"value": "5", "stack": "prod"}),
+        (["config", "set", "a.b", "-5"], {"value": "-5"}),
+        (["config", "set", "a.b", "- hosts\n- b"], {"value": "- hosts\n- b"}),
+        (["config", "set", "a.b", "-----BEGIN X-----\nA=="], {"value": "-----BEGIN X-----\nA=="}),
+        (
+            ["sql", "-e", "-- why\nSELECT 1", "-tB"],
+            {"execute": "-- why\nSELECT 1", "output": ["--table", "--batch"]},
+        ),
+        (["sql", "--execute=SELECT 1"], {"execute": "SELECT 1", "database": "", "output": []}),
+        (["ssh", "db-1", "tail", "-5", "-s", "-f"], {"stack": "dev", "words": ["tail", "-5", "-s", "-f"]}),
+        (["docker", "-s", "prod", "--", "-v"], {"stack": "prod", "words": ["-v"]}),
         (["ssh", "db-1", "df", "-h"], {"server": "db-1", "words": ["df", "-h"]}),
         (["ssh", "db-1", "--stack", "prod", "reboot"], {"stack": "prod", "words": ["reboot"]}),
         (["ssh", "db-1", "reboot", "--stack", "prod"], {"stack": "prod", "words": ["reboot"]}),
@@ -56,7 +67,7 @@ def test_options(words, expected):
         (["status", "--jsno"], "does not take --jsno (did you mean --json?)"),
         (["down", "--y"], "does not take --y (did you mean --yes?)"),
         (["down", "FORCE=perhaps"], "FORCE=perhaps is neither true nor false"),
-        (["logs"], "required: NAME"),
+        (["logs"], "Missing argument 'NAME'"),
     ],
 )
 def test_a_bad_command_line_exits_with_1_since_2_means_unhealthy(capsys, words, problem):
@@ -109,13 +120,29 @@ def test_every_command_has_help(capsys, name):
     assert capsys.readouterr().out.startswith(f"usage: galera-swarm {name} ")
 
 
-def test_the_tree_and_the_tools_need_only_the_standard_library():
-    modules = (
-        "cli.commands.main",
-        "workstation.setup",
-        "workstation.run_command",
-        "workstation.print_environment",
-    )
+@pytest.mark.parametrize("name", [*COMMANDS, *command_line.OWN])
+def test_help_breaks_no_word_at_80_columns(monkeypatch, name):
+    monkeypatch.setenv("COLUMNS", "80")
+    command = (COMMANDS | command_line.OWN)[name]
+    shown = command.get_help(None)
+    assert max(map(len, shown.splitlines())) <= 80
+    written = " ".join([command.details, *(option.help for option in command.options)])
+    assert set(written.split()) <= set(shown.split())
+
+
+def test_the_last_screen_of_the_overview_has_the_everyday_commands(monkeypatch, capsys):
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.chdir(ROOT)
+    assert command_line.main(["--help"]) == 0
+    lines = capsys.readouterr().out.splitlines()
+    assert max(map(len, lines)) <= 80
+    assert {"up", "preview", "status", "sql", "logs", "down"} <= {line[:20].strip() for line in lines[-23:]}
+    for command in (COMMANDS | command_line.OWN).values():
+        assert f"{command.name} {command.summary}" in " ".join(" ".join(lines).split())
+
+
+def test_the_bootstrap_needs_only_the_standard_library():
+    modules = ("workstation.bootstrap", "workstation.setup", "launcher.pin", "launcher.packing")
     code = "; ".join(f"import galera_swarm.{module}" for module in modules)
     subprocess.run([sys.executable, "-S", "-c", code], cwd=ROOT, check=True)
 

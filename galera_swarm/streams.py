@@ -1,5 +1,7 @@
 """Makes a command behave like the usual Unix tools in any locale, on a closed pipe and on a full disk."""
 
+from __future__ import annotations
+
 import codecs
 import errno
 import io
@@ -10,9 +12,6 @@ import signal
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-
-from galera_swarm.workstation.terminal.device import device_of
-from galera_swarm.workstation.terminal.layout import lay_out
 
 #: What a shell reports for a program that SIGPIPE has ended.
 CLOSED_PIPE = 128 + signal.SIGPIPE
@@ -37,7 +36,7 @@ def run_with_streams(program: str, work: Callable[[], int]) -> int:
         has_no_reader = isinstance(error, BrokenPipeError)  # It has seen enough, as with `| head`.
         if not has_no_reader:
             with suppress(OSError):
-                print_error(f"{program}: {error.filename or 'write error'}: {error.strerror}")
+                print(f"{program}: {error.filename or 'write error'}: {error.strerror}", file=sys.stderr)
         _discard_unwritten()
         return CLOSED_PIPE if has_no_reader else 1
 
@@ -53,11 +52,6 @@ def is_write_failure(error: Exception) -> bool:
     for descriptor in (1, 2):
         streams.register(descriptor, 0)
     return any(events & (select.POLLERR | select.POLLHUP) for _, events in streams.poll(0))
-
-
-def print_error(text: str) -> None:
-    """Print a message on stderr."""
-    print("\n".join(lay_out([text], device_of(sys.stderr))), file=sys.stderr)
 
 
 def _accept_any_locale() -> None:
