@@ -1,5 +1,6 @@
 """Shows the progress of long steps: the step, the time so far, and the time left if a usual time is known."""
 
+import textwrap
 import threading
 import time
 from collections.abc import Iterator
@@ -7,7 +8,6 @@ from contextlib import contextmanager
 
 from galera_swarm.workstation.terminal.device import device_of
 from galera_swarm.workstation.terminal.layout import show
-from galera_swarm.workstation.terminal.wrapping import wrap
 
 _TERMINAL_EVERY_SECONDS = 0.5
 _LOG_EVERY_SECONDS = 15.0
@@ -18,10 +18,16 @@ def print_message(text: str) -> None:
     show(text)
 
 
+def print_step(text: str) -> None:
+    """Print a line about a step. The bootstrap does so before rich is installed."""
+    print(
+        textwrap.fill(text, device_of().columns, break_long_words=False, break_on_hyphens=False), flush=True
+    )
+
+
 def live_line(text: str) -> str:
     """Return the words of a line of progress that fit into one row, since only that can be erased again."""
-    columns = device_of().columns - 1
-    return wrap(text, columns)[0][:columns]
+    return "".join(textwrap.wrap(text, max(device_of().columns - 1, 1), break_on_hyphens=False)[:1])
 
 
 def duration(seconds: float) -> str:
@@ -52,7 +58,7 @@ def step(what: str, usual_seconds: float | None = None) -> Iterator[None]:
     ended = threading.Event()
     terminal = device_of().can_redraw
     if not terminal:
-        print_message(f"{what} …" + (f" (usually {duration(usual_seconds)})" if usual_seconds else ""))
+        print_step(f"{what} …" + (f" (usually {duration(usual_seconds)})" if usual_seconds else ""))
 
     def report() -> None:
         every = _TERMINAL_EVERY_SECONDS if terminal else _LOG_EVERY_SECONDS
@@ -61,7 +67,7 @@ def step(what: str, usual_seconds: float | None = None) -> Iterator[None]:
             if terminal:
                 print(f"\r\033[K{live_line(line)}", end="", flush=True)
             else:
-                print_message(f"  {line}")
+                print_step(f"  {line}")
 
     reporter = threading.Thread(target=report, daemon=True)
     reporter.start()
@@ -73,4 +79,4 @@ def step(what: str, usual_seconds: float | None = None) -> Iterator[None]:
         ended.set()
         reporter.join()
         print("\r\033[K" * terminal, end="")
-        print_message(f"{what}: {outcome} in {duration(time.monotonic() - begun)}")
+        print_step(f"{what}: {outcome} in {duration(time.monotonic() - begun)}")

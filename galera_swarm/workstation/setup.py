@@ -15,7 +15,7 @@ from galera_swarm.workstation.install import docker_engine, engine_install, plug
 from galera_swarm.workstation.install.background_build import BackgroundBuild
 from galera_swarm.workstation.install.packages import programs_step
 from galera_swarm.workstation.install.steps import Step, perform
-from galera_swarm.workstation.progress import duration, print_message
+from galera_swarm.workstation.progress import duration, print_step
 
 
 def main(arguments: list[str] | None = None) -> int:
@@ -47,7 +47,7 @@ def main(arguments: list[str] | None = None) -> int:
         return 130
     if not options.quiet or (count and not options.only):
         done = f"{count} step{'s' * (count != 1)} done" if count else "everything is installed"
-        print_message(f"setup: {done} ({duration(time.monotonic() - begun)})")
+        print_step(f"setup: {done} ({duration(time.monotonic() - begun)})")
     return 0
 
 
@@ -76,9 +76,9 @@ def _check(steps: list[Step]) -> int:
     undone = [step for step in steps if not step.is_done()]
     for step in steps:
         state = f"to do, usually {duration(step.usual_seconds)}" if step in undone else "there"
-        print_message(f"{step.name:8} {state:28} {step.what}")
+        print_step(f"{step.name:8} {state:28} {step.what}")
         if step.name == "plugins" and plugin_install.are_substitutes():
-            print_message(f"{'':8} {plugin_install.SUBSTITUTES}")
+            print_step(f"{'':8} {plugin_install.SUBSTITUTES}")
     return 1 if undone else 0
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.install.steps import Step, logged
-from galera_swarm.workstation.progress import print_message
+from galera_swarm.workstation.progress import print_step
 
 #: The Debian and Ubuntu package for each program.
 DEBIAN_PACKAGES = {
@@ -153,7 +153,7 @@ def _update_lists(name: str) -> None:
                 time.sleep(_RETRY_SECONDS)
                 continue
             reason = next((line for line in last_run.splitlines() if line.startswith("E: ")), last_run)
-            print_message(f"  `apt-get update` failed; continuing with the lists that apt has. {reason}")
+            print_step(f"  `apt-get update` failed; continuing with the lists that apt has. {reason}")
         return
 
 

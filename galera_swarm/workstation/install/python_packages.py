@@ -23,7 +23,7 @@ from galera_swarm.workstation.checkout import (
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.install import packages
 from galera_swarm.workstation.install.steps import Step, fingerprint, logged, perform
-from galera_swarm.workstation.progress import print_message
+from galera_swarm.workstation.progress import print_step
 
 
 def step() -> Step:
@@ -135,9 +135,7 @@ def _install() -> str:
         remedy = f"install python3.{known[-1]} on PATH, remove {VENV}, and run the command again"
         raise ToolError(message, remedy) from exc
     if (ROOT / "pyvenv.cfg").exists():
-        print_message(
-            "`pulumi new` left an unused virtual environment: rm -r bin include lib lib64 pyvenv.cfg"
-        )
+        print_step("`pulumi new` left an unused virtual environment: rm -r bin include lib lib64 pyvenv.cfg")
     return f"{VENV.name} follows {' and '.join(dict.fromkeys(path.name for path in REQUIREMENTS))}"
 
 

@@ -12,7 +12,7 @@ from typing import TextIO
 
 from galera_swarm.workstation.checkout import LOGS, STAMPS, TOOLS
 from galera_swarm.workstation.errors import ToolError
-from galera_swarm.workstation.progress import print_message, step
+from galera_swarm.workstation.progress import print_step, step
 
 _TAIL_LINES = 25
 
@@ -65,7 +65,7 @@ def _perform(item: Step) -> bool:
         if not item.present():
             message = f"{item.what} succeeded, but its files are missing"
             raise ToolError(message)
-        print_message(f"  {how}")
+        print_step(f"  {how}")
         STAMPS.mkdir(parents=True, exist_ok=True)
         (STAMPS / item.name).write_text(item.key())
     return True

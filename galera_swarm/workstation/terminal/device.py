@@ -5,11 +5,9 @@ import sys
 from dataclasses import dataclass
 from typing import Self, TextIO
 
-_STYLES = {"bold": 1, "dim": 2, "red": 31, "green": 32, "yellow": 33}
-
 
 class Text(str):
-    """Text with a style: bold, dim, red, green or yellow. The words must carry the meaning without it."""
+    """Text with one of rich's styles, such as dim or red. The words must carry the meaning without it."""
 
     style: str
 
@@ -43,7 +41,11 @@ class Device:
 
     def paint(self, text: str, style: str) -> str:
         """Return the text in this style, if the device shows styles."""
-        return f"\033[{_STYLES[style]}m{text}\033[0m" if self.has_colour and style and text else text
+        if not (self.has_colour and style):
+            return text
+        from rich.style import Style
+
+        return Style.parse(style).render(text)
 
 
 PIPE = Device()

@@ -1,7 +1,6 @@
 """Wraps the commands' messages for a terminal, but never inside something that a user may copy."""
 
 import re
-import unicodedata
 
 #: What stays in one piece although it has spaces. Each is extended to the next space on both sides.
 _PIECE = re.compile(
@@ -24,8 +23,9 @@ def width_of(text: str) -> int:
     text = _STYLE.sub("", text)
     if text.isascii():
         return len(text)
-    spacing = (char for char in text if not unicodedata.combining(char))
-    return sum(1 + (unicodedata.east_asian_width(char) in "WF") for char in spacing)
+    from rich.cells import cell_len
+
+    return cell_len(text)
 
 
 def height_of(lines: list[str], columns: int) -> int:
@@ -44,15 +44,20 @@ def wrap(text: str, columns: int, *, indent: int = 0) -> list[str]:
 def _wrap_line(line: str, columns: int, indent: int) -> list[str]:
     if width_of(line) <= columns:
         return [line]
-    words = line.lstrip(" ")
-    margin = len(line) - len(words)
+    from rich.console import Console
+    from rich.text import Text
+
+    console, rest = Console(), line.lstrip()
+    margin = len(line) - len(line.lstrip(" "))
+    # rich breaks at any white space, so it gets a copy that has none inside the pieces.
+    masked = _PIECE.sub(lambda piece: re.sub(r"[\s\0-\x1f]", "_", piece[0]), rest)
+    masked = re.sub(r"\s", " ", masked)
     lines: list[str] = []
-    end = 0
-    for piece in _PIECE.finditer(words):
-        if lines and width_of(longer := lines[-1] + words[end : piece.end()]) <= columns:
-            lines[-1] = longer
-        else:
-            spaces = margin + indent * bool(lines)
-            lines.append(" " * spaces * (spaces + width_of(piece[0]) <= columns) + piece[0])
-        end = piece.end()
+    while masked.strip():
+        spaces = margin + indent * bool(lines)
+        fitting = Text(masked).wrap(console, max(columns - spaces, 2))[0].plain.rstrip()
+        end = f"{masked} ".index(" ", len(fitting))  # rich has folded a piece that is too wide
+        lines.append(" " * spaces * (spaces + width_of(rest[:end]) <= columns) + rest[:end])
+        masked = masked[end:].lstrip()
+        rest = rest[len(rest) - len(masked) :]
     return lines or [""]

@@ -49,6 +49,24 @@ def test_a_wide_character_takes_two_columns() -> None:
     assert lay_out([table], PIPE) == ["DATABASE    N", "店舗店舗店  1"]
 
 
+@pytest.mark.parametrize("device", [PIPE, Device(12), Device(12, has_colour=True)])
+def test_users_text_is_not_markup(device: Device) -> None:
+    words = ["[bold]a[/bold]", "[/]", ":smile:", "\\[x]", "[link=a]"]
+    table = Table("A", wrapped="A")
+    table.add_row(Text(" ".join(words), "red"))
+    shown = "\n".join(lay_out([" ".join(words), table], device))
+    assert [shown.count(word) for word in words] == [2] * len(words)
+
+
+def test_an_emoji_of_several_characters_takes_two_columns() -> None:
+    assert width_of("👩\N{ZERO WIDTH JOINER}💻") == 2
+
+
+@given(st.text("ab表 \t\r\x07-`", max_size=60), st.integers(1, 30))
+def test_wrapping_loses_only_white_space(text: str, columns: int) -> None:
+    assert "".join("".join(wrap(text, columns)).split()) == "".join(text.split())
+
+
 NAMES = st.text("abc-.:1", min_size=1, max_size=60)
 
 
