@@ -446,7 +446,8 @@ MODULES = (
         "install",
         7,
         13,
-        "launcher/ workstation/install/ hatch_build.py pyproject.toml docs/tutorial/quick",
+        "launcher/ workstation/bootstrap.py workstation/install/ hatch_build.py pyproject.toml"
+        " docs/tutorial/quick",
         alone=True,
     ),
     Module(

@@ -125,6 +125,35 @@ def test_a_colleague_gets_the_pinned_version_from_the_project_alone(command: Pat
     assert "no file had to change" in run(command, "update", cwd=project)
 
 
+def test_the_first_command_in_a_narrow_terminal_installs_what_it_needs(command: Path, tmp_path: Path) -> None:
+    run(command, "new", "db", cwd=tmp_path)
+    project = tmp_path / "db"
+    assert "Every day:" in run(command, "--help", cwd=project)
+    assert "--yes" in run(command, "up", "--help", cwd=project)
+    assert not (project / ".venv").exists()
+    on_a_terminal = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))"
+    shown = run(sys.executable, "-c", on_a_terminal, "env", "COLUMNS=40", command, "check", cwd=project)
+    assert "Python packages into .venv: done" in shown
+    assert "stack dev is valid" in shown
+
+
+def test_a_program_with_modules_of_its_own_imports_the_package_and_mypy_checks_it(
+    wheel: Path, tmp_path: Path
+) -> None:
+    run(sys.executable, "-m", "venv", "venv", cwd=tmp_path)
+    run("venv/bin/pip", "install", "--no-compile", f"{wheel}[pieces]", cwd=tmp_path)
+    for name in ("settings", "tools"):
+        (tmp_path / f"{name}.py").write_text("MINE = 1\n")
+    imports = "import settings, tools\nfrom galera_swarm import deploy, load\n"
+    code = f"{imports}print(settings.MINE + tools.MINE, deploy.__name__, load.__name__)"
+    assert run("venv/bin/python", "-c", code, cwd=tmp_path) == "2 deploy load\n"
+    (tmp_path / "shop.py").write_text(f"{imports}deploy(settings.MINE)\n")
+    mypy = [sys.executable, "-m", "mypy", "--strict", "--python-executable=venv/bin/python", "shop.py"]
+    found = subprocess.run(mypy, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
+    assert 'Argument 1 to "deploy" has incompatible type "int"; expected "Settings"' in found
+    assert "Found 1 error" in found
+
+
 def quickstart() -> dict[str, str]:
     """Return the commands of the quickstart, by the heading of their section."""
     _, *sections = re.split(r"(?m)^## ", (ROOT / "docs/tutorial/quickstart.md").read_text())
