@@ -18,7 +18,7 @@ import click
 
 from galera_swarm.launcher import carried, own_program, pin, projects
 from galera_swarm.launcher.errors import CommandError
-from galera_swarm.launcher.parsing import COMPLETE, PROGRAM, Argument, Option, Strict, Tree
+from galera_swarm.launcher.parsing import COMPLETE, PROGRAM, Argument, Option, Strict, Tree, switch
 from galera_swarm.streams import is_write_failure, run_with_streams
 
 _FOOT = """\
@@ -26,7 +26,8 @@ COMMAND --help shows its options. --stack NAME selects a stack (default: dev).
 `new DIR` creates a project. Also: --version"""
 #: The commands that the installed version runs itself.
 OWN: dict[str, Strict] = {}
-_DRY_RUN = Option("--dry-run", is_flag=True, help="show what would happen, and change nothing")
+_ANY = click.Path(readable=False)  # completes file names
+_DRY_RUN = switch("--dry-run", "show what would happen, and change nothing")
 
 
 def _command(name: str, *options: Option | Argument) -> Callable[[Callable[..., None]], None]:
@@ -41,9 +42,9 @@ def _command(name: str, *options: Option | Argument) -> Callable[[Callable[..., 
 
 @_command(
     "new",
-    Argument("directory", "one that does not exist yet, or is empty", metavar="DIR", type=click.Path()),
+    Argument("directory", "one that does not exist yet, or is empty", metavar="DIR", type=_ANY),
     Option("--name", help="the Pulumi project's name (default: the directory's name)"),
-    Option("--copy", is_flag=True, help="copy the whole program, so that you can change it"),
+    switch("--copy", "copy the whole program, so that you can change it"),
 )
 def _new(directory: str, name: str | None, copy: bool) -> None:
     """Create a project in a new directory.
@@ -54,7 +55,7 @@ def _new(directory: str, name: str | None, copy: bool) -> None:
     projects.new(Path(directory), name, version(), copy=copy)
 
 
-@_command("update", _DRY_RUN, Option("--back", is_flag=True, help="allow a downgrade to an older version"))
+@_command("update", _DRY_RUN, switch("--back", "allow a downgrade to an older version"))
 def _update(dry_run: bool, back: bool) -> None:
     """Update this project to the installed version; your changes are kept.
 
@@ -74,7 +75,7 @@ def _convert(dry_run: bool) -> None:
     projects.convert(projects.find(Path.cwd()), dry_run=dry_run)
 
 
-@_command("run", Argument("words", "with its arguments", metavar="COMMAND", nargs=-1, type=click.Path()))
+@_command("run", Argument("words", "with its arguments", metavar="COMMAND", nargs=-1, type=_ANY))
 def _run_program(words: list[str]) -> None:
     """Run a program, such as pulumi, in the project's environment.
 

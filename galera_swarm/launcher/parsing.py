@@ -47,8 +47,13 @@ class Option(click.Option):
         return self.fallback if not values else values if self.repeatable else values[-1]
 
 
+def switch(name: str, help: str, variable: str = "") -> Option:  # noqa: A002 - click's own word
+    """Return an option without a value."""
+    return Option(name, is_flag=True, help=help, variable=variable)
+
+
 class Argument(click.Argument):
-    """A positional argument. With `nargs=-1` it takes the rest of the line, options included."""
+    """A positional argument. One named COMMAND takes the rest of the line, options included."""
 
     def __init__(self, name: str, meaning: str, **settings: Any) -> None:
         super().__init__([name], **{"metavar": name.upper(), **settings})
@@ -57,7 +62,8 @@ class Argument(click.Argument):
     def process_value(self, ctx: click.Context, value: Any) -> Any:
         """Return the word or words as they were typed."""
         if self.nargs == -1:
-            return [word.lstrip("\0") for word in value] if isinstance(value, (list, tuple)) else []
+            words = value if isinstance(value, (list, tuple)) else ()
+            return list(super().process_value(ctx, tuple(word.lstrip("\0") for word in words)))
         return super().process_value(ctx, value.lstrip("\0") if isinstance(value, str) else value)
 
 
@@ -99,7 +105,7 @@ class Strict(click.Command):
     ) -> None:
         self.summary, self.details, self.options, self.run = summary, details, options, run
         self.flags = {flag: each for each in options if isinstance(each, Option) for flag in each.opts}
-        self.passes_on = any(each.nargs == -1 for each in options)
+        self.passes_on = any(each.metavar == "COMMAND" for each in options)
         self.allow_extra_args, self.allow_interspersed_args = True, not self.passes_on
         super().__init__(name, params=[*options, _HELP], short_help=summary, add_help_option=False)
 
@@ -182,12 +188,13 @@ class Tree(click.Group):
 def usage_of(each: Option | Argument) -> str:
     """Return an option or argument as a usage line has it."""
     words = _spelled(each, each.opts[0])
-    return f"[{words} ...]" if each.nargs == -1 else words if each.required else f"[{words}]"
+    words += " ..." * (each.nargs == -1)
+    return words if each.required else f"[{words}]"
 
 
 def _spelled(each: Option | Argument, flag: str) -> str:
     choices = ",".join(getattr(each.type, "choices", ()))
-    value = f"{{{choices}}}" if choices else each.metavar or str(each.name).upper()
+    value = f"{{{choices}}}" if 0 < len(choices) < 40 else each.metavar or str(each.name).upper()
     return value if isinstance(each, Argument) else f"{flag} {value}" if each.takes_value else flag
 
 

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from galera_swarm.cli.commands.command import JSON, YES, Command, Namespace, stack_of, switch
+from galera_swarm.cli.commands.command import JSON, YES, Command, Namespace, stack_of
 from galera_swarm.cli.commands.confirmation import agrees
-from galera_swarm.launcher.parsing import Option
+from galera_swarm.launcher.parsing import Option, switch
 from galera_swarm.workstation.errors import PartlyDoneError, ToolError
 from galera_swarm.workstation.terminal.layout import show
 

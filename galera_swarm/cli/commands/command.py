@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from galera_swarm.cli.commands import variables
-from galera_swarm.launcher.parsing import Argument, Option, Strict, suggestion
+from galera_swarm.launcher.parsing import Argument, Option, Strict, suggestion, switch
 from galera_swarm.workstation.checkout import ROOT
 from galera_swarm.workstation.errors import ToolError
 
@@ -22,11 +22,6 @@ _READ_ONLY = frozenset(
     {"preview", "check", "status", "watch", "doctor", "output", "connect", "logs", "top-queries", "report"}
     | {"backups", "check-consistency"}
 )
-
-
-def switch(name: str, help: str, variable: str = "") -> Option:  # noqa: A002 - click's own word
-    """Return an option without a value."""
-    return Option(name, is_flag=True, help=help, variable=variable)
 
 
 class Command(Strict):

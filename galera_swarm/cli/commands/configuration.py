@@ -2,8 +2,8 @@
 
 import click
 
-from galera_swarm.cli.commands.command import Command, Namespace, switch
-from galera_swarm.launcher.parsing import Argument
+from galera_swarm.cli.commands.command import Command, Namespace
+from galera_swarm.launcher.parsing import Argument, switch
 from galera_swarm.workstation.errors import ToolError
 
 

@@ -1,8 +1,8 @@
 """Declares the `galera-swarm` commands that compare the members' data, and repair a member that differs."""
 
-from galera_swarm.cli.commands.command import YES, Command, Namespace, stack_of, switch
+from galera_swarm.cli.commands.command import YES, Command, Namespace, stack_of
 from galera_swarm.cli.commands.confirmation import agrees
-from galera_swarm.launcher.parsing import Option
+from galera_swarm.launcher.parsing import Option, switch
 
 
 def _check(options: Namespace) -> int:

@@ -4,9 +4,9 @@ import os
 from functools import partial
 from typing import NoReturn
 
-from galera_swarm.cli.commands.command import FILE, VERBOSE, YES, Command, Namespace, stack_of, switch
+from galera_swarm.cli.commands.command import FILE, VERBOSE, YES, Command, Namespace, stack_of
 from galera_swarm.cli.commands.confirmation import agrees, confirm_outside_sandbox, needs_confirmation
-from galera_swarm.launcher.parsing import Argument, Option
+from galera_swarm.launcher.parsing import Argument, Option, switch
 
 
 def _up(options: Namespace) -> None:

@@ -4,8 +4,8 @@ import json
 
 import click
 
-from galera_swarm.cli.commands.command import FILE, JSON, Command, Namespace, stack_of, switch
-from galera_swarm.launcher.parsing import Option
+from galera_swarm.cli.commands.command import FILE, JSON, Command, Namespace, stack_of
+from galera_swarm.launcher.parsing import Option, switch
 from galera_swarm.workstation.errors import PartlyDoneError
 from galera_swarm.workstation.terminal.layout import show
 

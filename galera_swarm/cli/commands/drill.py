@@ -4,8 +4,9 @@ import json
 import sys
 from contextlib import redirect_stdout
 
-from galera_swarm.cli.commands.command import JSON, YES, Command, Namespace, stack_of, switch
+from galera_swarm.cli.commands.command import JSON, YES, Command, Namespace, stack_of
 from galera_swarm.cli.commands.confirmation import agrees
+from galera_swarm.launcher.parsing import switch
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.terminal.layout import show
 

@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from galera_swarm.cli.commands.command import FILE, YES, Command, Namespace, stack_of, switch
+from galera_swarm.cli.commands.command import FILE, YES, Command, Namespace, stack_of
 from galera_swarm.cli.commands.confirmation import confirm_outside_sandbox
-from galera_swarm.launcher.parsing import Option
+from galera_swarm.launcher.parsing import Option, switch
 
 
 def _snapshot(options: Namespace) -> None:

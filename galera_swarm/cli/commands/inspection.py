@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from galera_swarm.cli.commands.command import JSON, Command, Namespace, stack_of, switch
-from galera_swarm.launcher.parsing import Argument, Option
+from galera_swarm.cli.commands.command import JSON, Command, Namespace, stack_of
+from galera_swarm.launcher.parsing import Argument, Option, switch
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.terminal.device import device_of
 

@@ -3,9 +3,9 @@
 from dataclasses import replace
 from functools import partial
 
-from galera_swarm.cli.commands.command import YES, Command, Namespace, stack_of, switch
+from galera_swarm.cli.commands.command import YES, Command, Namespace, stack_of
 from galera_swarm.cli.commands.confirmation import agrees, confirm_outside_sandbox, needs_confirmation
-from galera_swarm.launcher.parsing import Option
+from galera_swarm.launcher.parsing import Option, switch
 from galera_swarm.workstation.errors import ToolError
 
 

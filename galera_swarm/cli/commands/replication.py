@@ -2,9 +2,9 @@
 
 from functools import partial
 
-from galera_swarm.cli.commands.command import YES, Command, Namespace, stack_of, switch
+from galera_swarm.cli.commands.command import YES, Command, Namespace, stack_of
 from galera_swarm.cli.commands.confirmation import agrees
-from galera_swarm.launcher.parsing import Option
+from galera_swarm.launcher.parsing import Option, switch
 
 
 def _cutover(options: Namespace) -> int:

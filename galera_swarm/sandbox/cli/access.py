@@ -4,8 +4,8 @@ import os
 import shutil
 import subprocess
 import sys
-from argparse import Namespace
 from pathlib import Path
+from types import SimpleNamespace
 
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_ssh_private_key
 
@@ -18,7 +18,7 @@ HOST_KEY = "/etc/ssh/ssh_host_ed25519_key.pub"
 AUTHORIZED_KEYS = "/root/.ssh/authorized_keys"
 
 
-def logs(options: Namespace) -> int:
+def logs(options: SimpleNamespace) -> int:
     """Show the last log lines of a server (console and Docker daemon), of the API, or of the registry."""
     layout, docker = checkout_layout(), Docker()
     if options.node == "api":
@@ -35,7 +35,7 @@ def logs(options: Namespace) -> int:
     return _interactive([docker.program, "logs", f"--tail={options.tail}", *follow, name])
 
 
-def ssh(options: Namespace) -> int:
+def ssh(options: SimpleNamespace) -> int:
     """Log in to a server as root with its stack's key, or through the console without a key or SSH client."""
     layout, docker = checkout_layout(), Docker()
     server = find(docker, layout, options.node)

@@ -6,10 +6,10 @@ containers, so their faults are Docker commands. parser.py calls the public func
 
 import json
 import time
-from argparse import Namespace
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from types import SimpleNamespace
 from typing import Any
 
 from galera_swarm.sandbox.cli.control import control
@@ -53,14 +53,14 @@ FIELDS = (
 )
 
 
-def add(options: Namespace) -> int:
+def add(options: SimpleNamespace) -> int:
     """Activate a fault script and show it."""
     script = {name: value for name in FIELDS if (value := getattr(options, name)) is not None}
     _print(control("POST", "faults", script))
     return 0
 
 
-def show(_: Namespace) -> int:
+def show(_: SimpleNamespace) -> int:
     """Show the fault scripts."""
     table = Table("id", "kind", "call", "server", "when", "from", "times", "matched", "fired")
     for each in control("GET", "faults"):
@@ -80,32 +80,32 @@ def show(_: Namespace) -> int:
     return 0
 
 
-def clear(options: Namespace) -> int:
+def clear(options: SimpleNamespace) -> int:
     """Remove one fault script or all."""
     path = "faults" if options.id is None else f"faults/{options.id}"
     _print(control("DELETE", path))
     return 0
 
 
-def release(_: Namespace) -> int:
+def release(_: SimpleNamespace) -> int:
     """Resume the provisioning that a `provision-hold` fault holds."""
     _print(control("POST", "release"))
     return 0
 
 
-def calls(_: Namespace) -> int:
+def calls(_: SimpleNamespace) -> int:
     """Show the counters of calls."""
     _print(control("GET", "calls"))
     return 0
 
 
-def orders(_: Namespace) -> int:
+def orders(_: SimpleNamespace) -> int:
     """Show every order that was committed."""
     _print(control("GET", "orders"))
     return 0
 
 
-def node(options: Namespace) -> int:
+def node(options: SimpleNamespace) -> int:
     """Inject a fault into servers, or undo it."""
     layout, docker = checkout_layout(), Docker()
     servers = dict.fromkeys(find(docker, layout, name) for name in options.nodes)

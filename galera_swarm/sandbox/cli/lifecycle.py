@@ -7,11 +7,11 @@ has the paths and Docker labels of one checkout's sandbox.
 import fcntl
 import shutil
 import sys
-from argparse import Namespace
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
+from types import SimpleNamespace
 
 from galera_swarm.sandbox.api.offers import resolve_system
 from galera_swarm.sandbox.cli import serving
@@ -40,7 +40,7 @@ from galera_swarm.sandbox.nodes.registry import Registry, is_servable, short_nam
 CLIENT_TIMEOUT_SECONDS = 60
 
 
-def up(options: Namespace) -> int:
+def up(options: SimpleNamespace) -> int:
     """Start whatever is missing: networks, images, registry, existing servers, and the API."""
     layout, docker, progress = checkout_layout(), Docker(), Progress()
     facts = gather(docker)
@@ -71,7 +71,7 @@ def up(options: Namespace) -> int:
 
 
 def make_images(
-    options: Namespace, images: Images, registry: Registry, progress: Progress
+    options: SimpleNamespace, images: Images, registry: Registry, progress: Progress
 ) -> tuple[str, list[str]]:
     """Pull or build all images. Returns a server image's name, and the images for the registry to serve.
 
@@ -95,7 +95,7 @@ def make_images(
     return nodes[0].tag, [source.tag for source in services] + fetched
 
 
-def down(options: Namespace) -> int:
+def down(options: SimpleNamespace) -> int:
     """Remove everything that carries this sandbox's label, and its files; the images only when asked to.
 
     With `--others` the sandboxes of all other checkouts instead, running or left behind.

@@ -1,7 +1,7 @@
 """The commands `sandbox check`, which tests if this machine can host the sandbox, and `sandbox images`."""
 
 import sys
-from argparse import Namespace
+from types import SimpleNamespace
 
 from galera_swarm.sandbox.cli.lifecycle import exclusive
 from galera_swarm.sandbox.nodes.docker_cli import Docker
@@ -14,7 +14,7 @@ from galera_swarm.sandbox.nodes.progress import Progress
 from galera_swarm.workstation.terminal.layout import Table, show
 
 
-def check(_: Namespace) -> int:
+def check(_: SimpleNamespace) -> int:
     """Show what was found about this machine; exit status 1 when no sandbox can run."""
     docker, layout, progress = Docker(), checkout_layout(), Progress()
     facts = gather(docker)
@@ -48,7 +48,7 @@ def check(_: Namespace) -> int:
     return 0
 
 
-def images(options: Namespace) -> int:
+def images(options: SimpleNamespace) -> int:
     """Pull or build the images that are missing, of those asked for or of all, and show them."""
     docker, layout, progress = Docker(), checkout_layout(), Progress()
     known = {source.tag: source for source in (*NODES.values(), REGISTRY, *SERVICES)}

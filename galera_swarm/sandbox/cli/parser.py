@@ -1,192 +1,141 @@
-"""The command line of `galera-swarm sandbox`. Each command sets `run` to the function that implements it."""
+"""The command line of `galera-swarm sandbox`."""
 
-import argparse
+import math
 import sys
-from difflib import get_close_matches
+from collections.abc import Callable, Sequence
+from types import SimpleNamespace
 
+import click
+
+from galera_swarm.launcher.parsing import Argument, Option, Strict, Tree, suggestion, switch
 from galera_swarm.sandbox.api.faults import KINDS
 from galera_swarm.sandbox.cli import access, faults, lifecycle, machine, plain, serving, status
 
 
-def parse(arguments: list[str] | None) -> argparse.Namespace:
-    """Return the options. Exits for an unknown word, and for an empty value that would mean the default."""
-    parser = build_parser()
-    words = sys.argv[1:] if arguments is None else arguments
-    options, unknown = parser.parse_known_args(words)
-    if unknown:
-        nearest = get_close_matches(unknown[0].lower(), vars(options).keys() - {"run"})
-        hint = f" (did you mean --{nearest[0].replace('_', '-')}?)" if nearest else ""
-        parser.error(f"unrecognized arguments: {' '.join(unknown)}{hint}")
-    for word, following in zip(words, [*words[1:], None], strict=True):
-        name, equals, value = word.partition("=")
-        may_be_empty = words[0] in ("ssh", "serve") or name in ("--body", "--message")
-        if name.startswith("--") and (value if equals else following) == "" and not may_be_empty:
-            parser.error(f"{name} is set but empty; give it a value, or leave it out")
-    return options
+class _Command(Strict):
+    def __init__(self, name: str, run: Callable[..., int], summary: str, *options: Option | Argument) -> None:
+        super().__init__(f"sandbox {name}", summary, "", options, run)
+
+    def check_values(self, name: str, values: Sequence[str], *, repeatable: bool = False) -> None:
+        if name not in ("--body", "--message", "--revision"):  # these may be empty
+            super().check_values(name, values, repeatable=repeatable)
 
 
-def build_parser() -> argparse.ArgumentParser:
-    """Return the parser of `python -m galera_swarm.sandbox`; the chosen command's function is in `run`."""
-    parser = argparse.ArgumentParser(
-        prog="galera-swarm sandbox",
-        description="An emulation of SoftLayer's API, whose servers are containers on this machine.",
-    )
-    commands = parser.add_subparsers(title="commands", required=True, metavar="COMMAND")
-    _add_lifecycle(commands)
-    _add_inspection(commands)
-    _add_plain(commands)
-    _add_faults(commands)
-    return parser
+def parse(arguments: Sequence[str] | None) -> SimpleNamespace:
+    """Return the options, with the command's function as `run`. Exits with 2 for a bad command line."""
+    words = ["sandbox", *(sys.argv[1:] if arguments is None else arguments)]
+    length = 3 if words[1:2] in (["plain"], ["fault"]) else 2
+    name = " ".join(words[:length])
+    if name.endswith((" -h", " --help")):
+        listed = [each for each in COMMANDS.values() if each.name.startswith(name.rpartition(" ")[0])]
+        print(f"usage: galera-swarm sandbox COMMAND [OPTION ...]\n\n{Tree({'Commands': listed}).overview()}")
+        sys.exit(0)
+    try:
+        if command := COMMANDS.get(name):
+            return SimpleNamespace(**command.read(words[length:]), run=command.run)
+        problem = f"there is no command {name}{suggestion(name, COMMANDS)}"
+    except click.UsageError as error:
+        problem = error.format_message()
+    print(f"sandbox: {problem}\n  to fix it:  galera-swarm sandbox --help", file=sys.stderr)
+    sys.exit(2)
 
 
-def _seconds(text: str) -> float:
-    value = float(text)
-    if not 0 <= value < float("inf"):
-        message = "must be a number of seconds, 0 or more"
-        raise argparse.ArgumentTypeError(message)
-    return value
+def _number(name: str, meaning: str, default: int | None = None, metavar: str = "N") -> Option:
+    return Option(name, type=int, default=default, metavar=metavar, help=meaning)
 
 
-def _add_lifecycle(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
-    up = commands.add_parser("up", help="start whatever is not running; safe to repeat")
-    up.add_argument(
-        "--image",
-        action="append",
-        default=[],
-        metavar="NAME",
-        help="also publish this image for the servers; can be repeated",
-    )
-    up.add_argument(
-        "--os",
-        action="append",
-        default=[],
-        metavar="CODE",
-        help="build this operating system's image now, not at the first order; can be repeated",
-    )
-    up.set_defaults(run=lifecycle.up)
-    down = commands.add_parser("down", help="delete all servers with their disks and data, and stop the API")
-    down.add_argument(
-        "--images", action="store_true", help="also remove the images, which take minutes to rebuild"
-    )
-    down.add_argument(
-        "--others",
-        action="store_true",
-        help="delete the sandboxes of other projects on this machine instead",
-    )
-    down.set_defaults(run=lifecycle.down)
-    images = commands.add_parser("images", help="pull or build the images, and show them")
-    images.add_argument(
-        "name", nargs="*", metavar="NAME", help="only these images (default: all that the services use)"
-    )
-    images.set_defaults(run=machine.images)
-    check = commands.add_parser(
-        "check", help="check that this machine can run the sandbox, and list what is missing"
-    )
-    check.set_defaults(run=machine.check)
-    serve = commands.add_parser(
-        "serve", help="run the API in the foreground (`up` does it in the background)"
-    )
-    for command in (up, serve):
-        command.add_argument(
-            "--provision-seconds",
-            type=_seconds,
-            default=0.0,
-            metavar="N",
-            help="minimum time to provision an ordered server (default: 0)",
-        )
-    serve.add_argument("--revision", default="", help="the code's revision, shown in the process list")
-    serve.set_defaults(run=serving.serve_command)
+def _seconds(name: str, meaning: str, default: float | None = None) -> Option:
+    return Option(name, type=click.FloatRange(0, math.inf, max_open=True), default=default, help=meaning)
 
 
-def _add_inspection(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
-    show = commands.add_parser(
-        "status", help="show servers, API and registry; exit code 3 if the API is down"
-    )
-    show.add_argument("--json", action="store_true", help="print JSON")
-    show.set_defaults(run=status.status)
-    logs = commands.add_parser("logs", help="print the log of a server, the API or the registry")
-    logs.add_argument(
-        "node", metavar="NODE", help="host name, full name or id of a server, or: api, registry"
-    )
-    logs.add_argument("-f", "--follow", action="store_true", help="keep printing")
-    logs.add_argument(
-        "-n", "--tail", type=int, default=200, metavar="LINES", help="number of lines (default: 200)"
-    )
-    logs.set_defaults(run=access.logs)
-    ssh = commands.add_parser("ssh", help="log in to a server as root, or run one command there")
-    ssh.add_argument(
-        "-i",
-        "--identity",
-        metavar="FILE",
-        help="private key (default: the server's key in .secrets/)",
-    )
-    ssh.add_argument("--console", action="store_true", help="without SSH, as from the cloud's console")
-    ssh.add_argument("node", metavar="NODE", help="host name, full name or id of a server")
-    ssh.add_argument(
-        "command", nargs=argparse.REMAINDER, metavar="COMMAND", help="run this instead of a shell"
-    )
-    ssh.set_defaults(run=access.ssh)
+def _several(name: str, metavar: str, meaning: str) -> Option:
+    return Option(name, repeatable=True, default=(), metavar=metavar, help=f"{meaning}; can be repeated")
 
 
-def _add_plain(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
-    servers = commands.add_parser("plain", help="manage servers without the cloud API, for servers.existing")
-    actions = servers.add_subparsers(title="actions", required=True, metavar="ACTION")
-    add = actions.add_parser("add", help="create one, and print it as an item of servers.existing")
-    add.add_argument("name", metavar="NAME")
-    add.add_argument("--key", required=True, metavar="FILE", help="the public SSH key that it accepts")
-    add.add_argument("--user", default="root", help="the SSH user; one other than root gets sudo")
-    add.add_argument("--port", type=int, default=22, help="SSH port (default: 22)")
-    add.add_argument("--behind", metavar="NAME", help="accept SSH only from this plain server")
-    add.add_argument("--one-interface", action="store_true", help="the private interface only")
-    add.add_argument("--nat", action="store_true", help="one interface, and SSH at a port of 127.0.0.1")
-    add.add_argument("--disk", type=int, metavar="GB", help="an empty spare disk, /dev/xvdc")
-    add.add_argument(
-        "--docker", action="store_true", help="preinstall Docker, with a daemon.json and a container"
-    )
-    add.add_argument("--systemd", action="store_true", help="boot systemd (Debian 12 only)")
-    add.add_argument("--mtu", type=int, default=1500, help="MTU of the private interface (default: 1500)")
-    add.add_argument("--os", default="DEBIAN_12_64", metavar="CODE", help="DEBIAN_12_64 or DEBIAN_13_64")
-    add.add_argument(
-        "--reinstall", action="store_true", help="erase the server of that name, and keep its address"
-    )
-    add.set_defaults(run=plain.add)
-    actions.add_parser("list", help="print all of them as servers.existing").set_defaults(run=plain.show)
-    remove = actions.add_parser("remove", help="delete servers with their disks")
-    remove.add_argument("name", nargs="+", metavar="NAME")
-    remove.set_defaults(run=plain.remove)
-
-
-def _add_faults(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
-    fault = commands.add_parser("fault", help="inject faults into the API or a server, and undo them")
-    actions = fault.add_subparsers(title="actions", required=True, metavar="ACTION")
-    add = actions.add_parser("add", help="add a fault for matching API calls")
-    add.add_argument("--kind", choices=KINDS, default="fault", help="the kind of fault (default: fault)")
-    add.add_argument("--service", help="such as SoftLayer_Virtual_Guest; default: any")
-    add.add_argument("--method", help="such as getObject; default: any")
-    add.add_argument("--hostname", help="only calls about this server; * and ? are wildcards")
-    add.add_argument(
-        "--when", choices=("before", "after"), help="before or after the call's effect (default: before)"
-    )
-    add.add_argument("--nth", type=int, metavar="N", help="begin at the N-th matching call (default: 1)")
-    add.add_argument("--times", type=int, metavar="N", help="fire N times, or always with 0 (default: 1)")
-    add.add_argument("--per-second", type=int, metavar="N", help="let N calls pass per second (default: 0)")
-    add.add_argument("--delay", type=_seconds, metavar="N", help="seconds to wait first")
-    add.add_argument("--seconds", type=_seconds, metavar="N", help="for provision-slow and hide: how long")
-    add.add_argument("--status", type=int, help="for http: the HTTP status (default: 503)")
-    add.add_argument("--code", help="for fault: the fault's code")
-    add.add_argument("--message", help="for fault: the fault's text")
-    add.add_argument("--body", help="for http and bad-body: the answer's body")
-    add.set_defaults(run=faults.add)
-    actions.add_parser("list", help="list the faults, and how often each matched and fired").set_defaults(
-        run=faults.show
-    )
-    clear = actions.add_parser("clear", help="remove one fault, or all")
-    clear.add_argument("id", nargs="?", type=int, help="the fault to remove (default: all)")
-    clear.set_defaults(run=faults.clear)
-    actions.add_parser("release", help="resume provisioning that is on hold").set_defaults(run=faults.release)
-    actions.add_parser("calls", help="count the calls of each method").set_defaults(run=faults.calls)
-    actions.add_parser("orders", help="list all orders").set_defaults(run=faults.orders)
-    node = actions.add_parser("node", help="crash, freeze or disconnect servers without telling the API")
-    node.add_argument("nodes", nargs="+", metavar="NODE", help="host name, full name or id of a server")
-    node.add_argument("action", choices=tuple(faults.NODE_ACTIONS), help=faults.NODE_ACTIONS_HELP)
-    node.set_defaults(run=faults.node)
+_SERVER = "host name, full name or id of a server"
+_PROVISION = _seconds("--provision-seconds", "minimum time to provision an ordered server (default: 0)", 0.0)
+_UP = (
+    _several("--image", "NAME", "also publish this image for the servers"),
+    _several("--os", "CODE", "build this operating system's image now, not at the first order"),
+    _PROVISION,
+)
+_DOWN = (
+    switch("--images", "also remove the images, which take minutes to rebuild"),
+    switch("--others", "delete the sandboxes of other projects on this machine instead"),
+)
+_IMAGES = Argument("name", "only these images (default: all that the services use)", nargs=-1, required=False)
+_SERVE = (_PROVISION, Option("--revision", default="", help="the code's revision, shown in the process list"))
+_JSON = switch("--json", "print JSON")
+_LOGS = (
+    Argument("node", f"{_SERVER}, or: api, registry"),
+    Option("-f", "--follow", is_flag=True, help="keep printing"),
+    Option("-n", "--tail", type=int, default=200, metavar="LINES", help="number of lines (default: 200)"),
+)
+_SSH = (
+    Option("-i", "--identity", metavar="FILE", help="private key (default: the server's key in .secrets/)"),
+    switch("--console", "without SSH, as from the cloud's console"),
+    Argument("node", _SERVER),
+    Argument("command", "run this instead of a shell", nargs=-1),
+)
+_PLAIN = (
+    Argument("name", "its host name"),
+    Option("--key", required=True, metavar="FILE", help="the public SSH key that it accepts"),
+    Option("--user", default="root", help="the SSH user; one other than root gets sudo"),
+    _number("--port", "SSH port (default: 22)", 22),
+    Option("--behind", metavar="NAME", help="accept SSH only from this plain server"),
+    switch("--one-interface", "the private interface only"),
+    switch("--nat", "one interface, and SSH at a port of 127.0.0.1"),
+    _number("--disk", "an empty spare disk, /dev/xvdc", metavar="GB"),
+    switch("--docker", "preinstall Docker, with a daemon.json and a container"),
+    switch("--systemd", "boot systemd (Debian 12 only)"),
+    _number("--mtu", "MTU of the private interface (default: 1500)", 1500),
+    Option("--os", default="DEBIAN_12_64", metavar="CODE", help="DEBIAN_12_64 or DEBIAN_13_64"),
+    switch("--reinstall", "erase the server of that name, and keep its address"),
+)
+_NAMES = Argument("name", "their host names", nargs=-1, required=True)
+_FAULT = (
+    Option("--kind", type=click.Choice(KINDS), default="fault", help=f"{', '.join(KINDS)} (default: fault)"),
+    Option("--service", help="such as SoftLayer_Virtual_Guest; default: any"),
+    Option("--method", help="such as getObject; default: any"),
+    Option("--hostname", help="only calls about this server; * and ? are wildcards"),
+    Option("--when", type=click.Choice(("before", "after")), help="the call's effect (default: before)"),
+    _number("--nth", "begin at the N-th matching call (default: 1)"),
+    _number("--times", "fire N times, or always with 0 (default: 1)"),
+    _number("--per-second", "let N calls pass per second (default: 0)"),
+    _seconds("--delay", "seconds to wait first"),
+    _seconds("--seconds", "for provision-slow and hide: how long"),
+    _number("--status", "for http: the HTTP status (default: 503)"),
+    Option("--code", help="for fault: the fault's code"),
+    Option("--message", help="for fault: the fault's text"),
+    Option("--body", help="for http and bad-body: the answer's body"),
+)
+_ID = Argument("id", "the fault to remove (default: all)", type=int, required=False)
+_NODE = (
+    Argument("nodes", _SERVER, metavar="NODE", nargs=-1, required=True),
+    Argument("action", faults.NODE_ACTIONS_HELP, type=click.Choice(tuple(faults.NODE_ACTIONS))),
+)
+_ALL = (
+    _Command("up", lifecycle.up, "Start whatever is not running; safe to repeat", *_UP),
+    _Command("down", lifecycle.down, "Delete all servers with their data, and stop the API", *_DOWN),
+    _Command("images", machine.images, "Pull or build the images, and show them", _IMAGES),
+    _Command("check", machine.check, "Check that this machine can run the sandbox, and list what is missing"),
+    _Command("serve", serving.serve_command, "Run the API in the foreground, unlike `up`", *_SERVE),
+    _Command(
+        "status", status.status, "Show servers, API and registry; exit code 3 if the API is down", _JSON
+    ),
+    _Command("logs", access.logs, "Print the log of a server, the API or the registry", *_LOGS),
+    _Command("ssh", access.ssh, "Log in to a server as root, or run one command there", *_SSH),
+    _Command("plain add", plain.add, "Create a server without the cloud API, for servers.existing", *_PLAIN),
+    _Command("plain list", plain.show, "Print all plain servers as servers.existing"),
+    _Command("plain remove", plain.remove, "Delete plain servers with their disks", _NAMES),
+    _Command("fault add", faults.add, "Add a fault for matching API calls", *_FAULT),
+    _Command("fault list", faults.show, "List the faults, and how often each matched and fired"),
+    _Command("fault clear", faults.clear, "Remove one fault, or all", _ID),
+    _Command("fault release", faults.release, "Resume provisioning that is on hold"),
+    _Command("fault calls", faults.calls, "Count the calls of each method"),
+    _Command("fault orders", faults.orders, "List all orders"),
+    _Command(
+        "fault node", faults.node, "Crash, freeze or disconnect servers without telling the API", *_NODE
+    ),
+)
+COMMANDS = {command.name: command for command in _ALL}

@@ -1,8 +1,8 @@
 """The command `sandbox plain`: servers that the sandbox's API does not know, to test `servers.existing`."""
 
 import json
-from argparse import Namespace
 from pathlib import Path
+from types import SimpleNamespace
 
 from galera_swarm.sandbox.cli.lifecycle import exclusive
 from galera_swarm.sandbox.nodes import plain
@@ -17,7 +17,7 @@ from galera_swarm.sandbox.nodes.probe import choose_profile
 from galera_swarm.sandbox.nodes.progress import Progress
 
 
-def add(options: Namespace) -> int:
+def add(options: SimpleNamespace) -> int:
     """Create a server, and print it as an item of `servers.existing`."""
     public_key = _public_key(Path(options.key))
     shape = plain.Shape(
@@ -55,7 +55,7 @@ def add(options: Namespace) -> int:
     return 0
 
 
-def show(_options: Namespace) -> int:
+def show(_options: SimpleNamespace) -> int:
     """Print all plain servers as the list `servers.existing`."""
     known = plain.plain_servers(Docker(), checkout_layout())
     for server in known.values():
@@ -63,7 +63,7 @@ def show(_options: Namespace) -> int:
     return 0
 
 
-def remove(options: Namespace) -> int:
+def remove(options: SimpleNamespace) -> int:
     """Remove servers with their disks. A missing server is not an error."""
     driver = _driver()
     known = plain.plain_servers(driver.docker, driver.layout)

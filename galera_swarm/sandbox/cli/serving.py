@@ -8,8 +8,8 @@ import subprocess
 import sys
 import threading
 import time
-from argparse import Namespace
 from pathlib import Path
+from types import SimpleNamespace
 
 from galera_swarm.sandbox.api import serve
 from galera_swarm.sandbox.cli.control import ControlError, NotRunningError, control
@@ -38,7 +38,7 @@ STOP_SECONDS = 20.0
 ENDPOINT = f"http://{API_HOST}:{API_PORT}{API_PATH}"
 
 
-def serve_command(options: Namespace) -> int:
+def serve_command(options: SimpleNamespace) -> int:
     """Serve the API with servers on Docker until SIGTERM or SIGINT."""
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s")
     layout, docker = checkout_layout(), Docker()

@@ -1,7 +1,7 @@
 """The command `sandbox status`: one screen with the sandbox's API, its registry and every server."""
 
 import json
-from argparse import Namespace
+from types import SimpleNamespace
 from typing import Any
 
 from galera_swarm.sandbox.cli import serving
@@ -14,7 +14,7 @@ from galera_swarm.workstation.terminal.layout import Table, show
 NOT_RUNNING = 3
 
 
-def status(options: Namespace) -> int:
+def status(options: SimpleNamespace) -> int:
     """Show the state of the sandbox; exit status 3 when the API does not answer."""
     layout, docker = checkout_layout(), Docker()
     report = collect(docker, layout)

@@ -13,7 +13,7 @@ import pytest
 
 from galera_swarm.cli.commands.tree import COMMANDS, parse
 from galera_swarm.launcher import command_line
-from galera_swarm.sandbox.cli.parser import build_parser
+from galera_swarm.sandbox.cli import parser as sandbox
 from galera_swarm.workstation.errors import ToolError
 from tests.unit.docs.pages import PAGES, ROOT, name_of
 
@@ -46,7 +46,7 @@ def is_accepted(words: list[str]) -> bool:
             if words[0] in command_line.OWN:
                 command_line.OWN[words[0]].read(words[1:])
             elif words != ["--help"] and parse(words)[0].name == "sandbox":
-                build_parser().parse_args(words[1:])
+                sandbox.parse(words[1:])
     except SystemExit as ended:
         return not ended.code
     except (ToolError, click.UsageError):

@@ -20,7 +20,7 @@ from galera_swarm.sandbox.__main__ import main
 from galera_swarm.sandbox.cli import access, control, directory, faults, lifecycle, serving, status
 from galera_swarm.sandbox.cli.control import ControlError, NotRunningError
 from galera_swarm.sandbox.cli.directory import Server, find
-from galera_swarm.sandbox.cli.parser import build_parser
+from galera_swarm.sandbox.cli.parser import parse
 from galera_swarm.sandbox.nodes.errors import DockerError, HostError
 from galera_swarm.sandbox.nodes.image_sources import BOOKWORM, NODES, REGISTRY, TRIXIE, Release
 from galera_swarm.sandbox.nodes.images import Images
@@ -103,16 +103,43 @@ def test_the_system_that_is_made_ready_is_the_one_that_an_order_gets(
 
 
 @pytest.mark.parametrize(
-    "words", [["up", "--provision-seconds", "-1"], ["up", "--provision-seconds", "inf"], [], ["upp"]]
+    "words",
+    [
+        ["up", "--provision-seconds", "-1"],
+        ["up", "--provision-seconds", "inf"],
+        [],
+        ["upp"],
+        ["plain", "add", "a"],
+        ["plain", "remove"],
+        ["fault", "node", "cut"],
+    ],
 )
 def test_what_cannot_be_meant_is_a_usage_error(words: list[str]) -> None:
     with pytest.raises(SystemExit) as ended:
-        build_parser().parse_args(words)
+        parse(words)
     assert ended.value.code == 2
 
 
+@pytest.mark.parametrize(
+    ("words", "expected"),
+    [
+        (["up", "--image", "a", "--image=b"], {"image": ["a", "b"], "provision_seconds": 0}),
+        (
+            ["serve", "--revision", "", "--provision-seconds", "0.5"],
+            {"revision": "", "provision_seconds": 0.5},
+        ),
+        (["plain", "add", "a", "--key", "k", "--nat"], {"name": "a", "port": 22, "nat": True, "disk": None}),
+        (["fault", "add", "--times", "0", "--body", ""], {"kind": "fault", "times": 0, "body": ""}),
+        (["fault", "node", "a", "b", "cut"], {"nodes": ["a", "b"], "action": "cut"}),
+        (["images"], {"name": []}),
+    ],
+)
+def test_options(words: list[str], expected: dict[str, Any]) -> None:
+    assert {name: getattr(parse(words), name) for name in expected} == expected
+
+
 def test_a_remote_command_keeps_its_own_options() -> None:
-    options = build_parser().parse_args(["ssh", "db-1", "ls", "-la", "--color=no"])
+    options = parse(["ssh", "db-1", "ls", "-la", "--color=no"])
     assert options.command == ["ls", "-la", "--color=no"]
 
 

@@ -9,7 +9,7 @@ from types import MappingProxyType
 import pytest
 
 from galera_swarm.sandbox.cli import lifecycle, serving
-from galera_swarm.sandbox.cli.parser import build_parser
+from galera_swarm.sandbox.cli.parser import parse
 from galera_swarm.sandbox.nodes.layout import Layout, checkout_layout
 from tests.unit.sandbox_nodes.fakes import FakeDocker
 
@@ -22,7 +22,7 @@ def down_others(
     """Runs `down --others`, with `processes` as the only API processes found."""
     monkeypatch.setattr(lifecycle, "Docker", lambda: docker)
     monkeypatch.setattr(serving, "elsewhere", lambda _layout: processes)
-    options = build_parser().parse_args(["down", "--others"])
+    options = parse(["down", "--others"])
     return int(options.run(options))
 
 

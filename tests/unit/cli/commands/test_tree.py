@@ -14,6 +14,8 @@ from galera_swarm.cli.commands.confirmation import agrees
 from galera_swarm.cli.commands.main import LOCKING, main
 from galera_swarm.cli.commands.tree import COMMANDS, parse
 from galera_swarm.launcher import command_line
+from galera_swarm.launcher.parsing import usage_of
+from galera_swarm.sandbox.cli import parser as sandbox
 from galera_swarm.workstation.checkout import ROOT
 from galera_swarm.workstation.errors import ToolError
 
@@ -120,14 +122,18 @@ def test_every_command_has_help(capsys, name):
     assert capsys.readouterr().out.startswith(f"usage: galera-swarm {name} ")
 
 
-@pytest.mark.parametrize("name", [*COMMANDS, *command_line.OWN])
+EVERY_COMMAND = COMMANDS | command_line.OWN | sandbox.COMMANDS
+
+
+@pytest.mark.parametrize("name", EVERY_COMMAND)
 def test_help_breaks_no_word_at_80_columns(monkeypatch, name):
     monkeypatch.setenv("COLUMNS", "80")
-    command = (COMMANDS | command_line.OWN)[name]
+    command = EVERY_COMMAND[name]
     shown = command.get_help(None)
     assert max(map(len, shown.splitlines())) <= 80
     written = " ".join([command.details, *(option.help for option in command.options)])
-    assert set(written.split()) <= set(shown.split())
+    usage = " ".join(usage_of(option) for option in command.options if option.required)
+    assert {*written.split(), *usage.split()} <= set(shown.split())
 
 
 def test_the_last_screen_of_the_overview_has_the_everyday_commands(monkeypatch, capsys):
