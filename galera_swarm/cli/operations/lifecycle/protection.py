@@ -30,7 +30,8 @@ def refuse_deletion(stack: str, protected: Sequence[str], servers: Mapping[str, 
         message = f"{_names(others)} must not be deleted, by Pulumi's option `protect`; nothing was changed"
         raise ToolError(message, f"galera-swarm run pulumi state unprotect --stack {stack} URN")
     if urns and not is_lifted(servers):
-        message = f"servers.protect keeps {_names(urns)} from being deleted; nothing was changed"
+        components = [urn for urn in urns if f"{_SERVER}::" in urn]
+        message = f"servers.protect keeps {_names(components or urns)} from being deleted; nothing was changed"
         remedy = "set servers.protect to false, also in servers.overrides, then run down again"
         raise ToolError(message, remedy)
 

@@ -85,7 +85,7 @@ def test_a_failed_destroy_keeps_the_sandbox_and_names_the_remedy(
 
 
 GUARD = "urn::galera-swarm:stack:Record$pulumi-python:dynamic/stack:DestroyGuard::destroy-guard"
-SERVERS = [f"urn::galera-swarm:server:Server$softlayer:VirtualGuest::{name}" for name in ("db-2", "db-1")]
+SERVERS = [f"urn::galera-swarm:server:Server{end}" for end in ("::db-2", "::db-1", "$a:b:C::db-1-images")]
 
 
 @pytest.mark.parametrize(
@@ -98,7 +98,7 @@ def test_protected_servers_are_named_with_the_remedy_and_nothing_is_touched(
         assert main(["down"]) == 1
     assert log == ["recover"]
     output = capsys.readouterr().err
-    assert "servers.protect keeps db-1, db-2" in output
+    assert "servers.protect keeps db-1, db-2 from" in output
     assert "set servers.protect to false" in output
 
 
