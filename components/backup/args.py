@@ -18,8 +18,8 @@ class BackupArgs:
     hosts, members: the database members' servers and names, in order. files: their configs and secrets.
     image: the members' image, in which an agent runs beside each member. tool_image, agent_image: the images
     from which restic and Python are copied. store: the restic repository. store_image: its REST server.
-    store_host: the server of a directory repository. schedule, verify: when backups and restore tests run, as
-    cron fields that are lists of numbers.
+    store_host, mirror_host: the servers of a directory repository and of its mirror, which has the same path.
+    schedule, verify: when backups and restore tests run, as cron fields that are lists of numbers.
     password: the repository's configured password; former: the one last deployed. Without either, one is
     generated. figures: whether to write metrics.
     authority: the CA certificate with which the agents verify the members.
@@ -49,6 +49,7 @@ class BackupArgs:
     former: pulumi.Input[str | None] = None
     figures: bool = False
     authority: pulumi.Input[str] | None = None
+    mirror_host: ServiceHost | None = None
     source: BackupSource | None = None
     source_host: ServiceHost | None = None
     database: Sequence[pulumi.Resource] = ()

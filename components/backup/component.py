@@ -2,8 +2,9 @@
 
 The agents agree among themselves which takes the next backup (services/backup), so no Pulumi run is needed.
 They run in the database members' image; `BackupTools` copies restic and Python to a volume on each server.
-An agent's argument is its role: `prover` runs restore tests, `room` watches the repository's free space, and
-`uploads` backs up WordPress's files. The `source` is another stack's repository, which is only read.
+An agent's argument is its role: `prover` runs restore tests, `room` watches the repository's free space,
+`mirror` copies it to a second server, and `uploads` backs up WordPress's files. A member's agent takes the
+roles `room` and `mirror` too. The `source` is another stack's repository, which is only read.
 """
 
 from collections.abc import Sequence
@@ -27,7 +28,8 @@ _SCRIPTS = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "
 _INSIDE = "/opt/galera-swarm-backup"
 _TOOLS = "backup-tools"
 _DISK = "/opt/backup-store"
-UPLOADS_AGENT = "backup-uploads"
+_MIRROR = "/opt/backup-mirror"
+UPLOADS_AGENT, MIRROR_AGENT = "backup-uploads", "backup-mirror-agent"
 #: Where agents write their metrics for Prometheus.
 FIGURES = Volume(name="backup-figures", target="/run/backup-figures")
 
@@ -61,14 +63,10 @@ class Backup(pulumi.ComponentResource):
         self.services = [
             self._agent(index, files, tools[host.hostname]) for index, host in enumerate(args.hosts)
         ]
-        if args.has_directory and args.store_host.hostname not in {host.hostname for host in args.hosts}:
-            # Without an agent, nothing would watch that disk. A full repository cannot even be pruned.
-            self._volume_agent(
-                "backup-disk", "room", args.store_host, directory_volume(args.store, _DISK), files
-            )
+        self._directory_agents(files)
         if args.uploads:
             host, volume = args.uploads[0], Volume(name=args.uploads[1], target="/uploads")
-            self.services.append(self._volume_agent(UPLOADS_AGENT, "uploads", host, volume, files))
+            self.services.append(self._volume_agent(UPLOADS_AGENT, "uploads", host, [volume], files))
         # A password is published only once it opens the repository, even by a run with --target.
         valid = self._password_step("retire", self.services, args.former).password
         self.password = pulumi.Output.secret(
@@ -77,6 +75,28 @@ class Backup(pulumi.ComponentResource):
             )
         )
         self.register_outputs({})
+
+    def _directory_agents(self, files: Sequence[SwarmFile]) -> None:
+        """Declare agents for the repository's directory and its mirror, where no member's agent runs."""
+        args, served = self._args, {host.hostname for host in self._args.hosts}
+        if args.has_directory and args.store_host.hostname not in served:
+            # Without an agent, nothing would watch that disk. A full repository cannot even be pruned.
+            self._volume_agent(
+                "backup-disk", "room", args.store_host, self._directories(args.store_host), files
+            )
+        if args.mirror_host and args.mirror_host.hostname not in served:
+            volumes = [*self._directories(args.mirror_host), *([FIGURES] if args.figures else [])]
+            self._volume_agent(MIRROR_AGENT, "mirror", args.mirror_host, volumes, files)
+
+    def _directories(self, host: ServiceHost) -> list[Volume]:
+        """Return the volume of the repository or of its mirror, if this server has either."""
+        args = self._args
+        holders = {_DISK: args.store_host if args.has_directory else None, _MIRROR: args.mirror_host}
+        return [
+            directory_volume(args.store, target)
+            for target, holder in holders.items()
+            if holder and holder.hostname == host.hostname
+        ]
 
     def _password_step(
         self,
@@ -96,12 +116,13 @@ class Backup(pulumi.ComponentResource):
         args = self._args
         return [
             *args.hosts,
-            *filter(None, (args.store_host if args.has_directory else None, args.source_host)),
+            *filter(
+                None, (args.store_host if args.has_directory else None, args.mirror_host, args.source_host)
+            ),
             *(args.uploads[:1] if args.uploads else ()),
         ]
 
     def _tools(self, host: ServiceHost) -> BackupTools:
-        is_store = self._args.has_directory and host.hostname == self._args.store_host.hostname
         source, source_host = self._args.source, self._args.source_host
         return BackupTools(
             f"{self._name}-tools-{host.hostname}",
@@ -111,7 +132,7 @@ class Backup(pulumi.ComponentResource):
                 image=self._args.tool_image,
                 python_image=self._args.agent_image,
                 volume=_TOOLS,
-                directory=self._args.store.path if is_store else "",
+                directory=self._args.store.path if self._directories(host) else "",
                 source=source.path
                 if source and source_host and source_host.hostname == host.hostname
                 else None,
@@ -135,7 +156,6 @@ class Backup(pulumi.ComponentResource):
         name, restore_test = agent_name(host.number), f"backup-proof-{host.number}"
         options = pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, tools, self._accepted])
         SwarmService(restore_test, self._beside_member(index, restore_test, files, "prover"), options)
-        has_store = args.has_directory and host.hostname == args.store_host.hostname
         plain = self._beside_member(index, name, files)
         agent = replace(
             plain,
@@ -145,13 +165,7 @@ class Backup(pulumi.ComponentResource):
                 "BACKUP_VERIFY": args.verify,
                 **({"BACKUP_UPLOADS": "yes"} if args.uploads else {}),
             },
-            volumes=[
-                *plain.volumes,
-                *(
-                    [directory_volume(self._args.store, _DISK)] if has_store else []
-                ),  # to watch its free space
-                *([FIGURES] if args.figures else []),
-            ],
+            volumes=[*plain.volumes, *self._directories(host), *([FIGURES] if args.figures else [])],
         )
         return SwarmService(name, agent, options)
 
@@ -163,7 +177,7 @@ class Backup(pulumi.ComponentResource):
         }
 
     def _volume_agent(
-        self, name: str, role: str, host: ServiceHost, volume: Volume, files: Sequence[SwarmFile]
+        self, name: str, role: str, host: ServiceHost, volumes: Sequence[Volume], files: Sequence[SwarmFile]
     ) -> SwarmService:
         """Declare an agent that watches another volume than a member's, on any server."""
         plain = self._beside_member(0, name, files, role)
@@ -174,7 +188,7 @@ class Backup(pulumi.ComponentResource):
             plain,
             env={**plain.env, **own, "BACKUP_MEMBER_HOST": self._args.members[0]},
             server=host.hostname,
-            volumes=[Volume(name=_TOOLS, target="/opt/restic"), volume],
+            volumes=[Volume(name=_TOOLS, target="/opt/restic"), *volumes],
         )
         after = [*host.ready, self._installed[host.hostname], self._accepted]
         return SwarmService(name, spec, pulumi.ResourceOptions(parent=self, depends_on=after))
@@ -185,6 +199,7 @@ class Backup(pulumi.ComponentResource):
         """Return the spec of a container with a member's image, files and volume, and the repository."""
         args, source = self._args, self._args.source
         optional = {
+            "BACKUP_MIRROR": args.mirror_host and f"{args.mirror_host.hostname}:{args.store.path}",
             "BACKUP_S3_REGION": args.store.region,
             "BACKUP_SOURCE_S3_REGION": source and source.region,
             "BACKUP_SOURCE_CLUSTER": source and source.cluster_name,

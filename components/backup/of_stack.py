@@ -5,7 +5,7 @@ from typing import cast
 
 import pulumi
 
-from components.backup.component import UPLOADS_AGENT, Backup, BackupArgs, agent_name
+from components.backup.component import MIRROR_AGENT, UPLOADS_AGENT, Backup, BackupArgs, agent_name
 from components.galera import Cluster
 from components.galera.ordered import Galera
 from components.galera.tls import trusted_by_own_clients
@@ -50,6 +50,7 @@ def declare_backup(
             store_image=infra.pinned("backup-store", section.store_image),
             store=section.to,
             store_host=infra.hosts[store_host],
+            mirror_host=infra.hosts.get(section.mirror_server(settings.config.servers.names)),
             managers=infra.managers,
             network_id=infra.network.network_id,
             search_domains=infra.search_domains,
@@ -105,6 +106,7 @@ def _export(settings: Settings, backup: Backup, store_host: str, source_host: st
             ],
             "kind": section.to.kind,
             "place": f"{store_host}:{where}" if section.to.kind == "directory" else where,
+            **_mirror(settings),
             "ownPassword": section.password is None,
             **({"passwordStored": True} if section.password_stored else {}),
             **({"restoreFrom": _place(source, source_host)} if source else {}),
@@ -112,6 +114,13 @@ def _export(settings: Settings, backup: Backup, store_host: str, source_host: st
         },
     )
     pulumi.export("backupPassword", pulumi.Output.secret(backup.password))
+
+
+def _mirror(settings: Settings) -> dict[str, dict[str, str]]:
+    """Return the output `mirror`, if there is one: its server, and the agent that pulls it."""
+    server = settings.backup.mirror_server(settings.config.servers.names)
+    agents = {member.server.name: agent_name(member.server.number) for member in settings.members}
+    return {"mirror": {"server": server, "service": agents.get(server, MIRROR_AGENT)}} if server else {}
 
 
 def _place(source: BackupStore, host: str) -> str:

@@ -14,6 +14,7 @@ from providers.backup import BackupTools
 from providers.secrets import RandomPassword, RandomPasswordArgs
 
 _STORE = "backup-store"
+_MIRROR = "backup-mirror"
 _SOURCE = "backup-source"
 _STORE_PORT = 8000
 _ACCOUNT = "backup"
@@ -60,11 +61,14 @@ class Repository:
         ]
         if not self._args.has_directory:
             return [*files, *self._s3_files(self._args.store)]
-        host = self._args.store_host.hostname
-        return [
-            *files,
-            self._rest_server(_STORE, host, directory_volume(self._args.store, "/data"), tools[host]),
-        ]
+        store, host = self._args.store, self._args.store_host.hostname
+        files.append(self._rest_server(_STORE, host, directory_volume(store, "/data"), tools[host]))
+        if mirror := self._args.mirror_host:  # served only so that a new repository can be filled from it
+            volume = directory_volume(store, "/data", read_only=True)
+            files.append(
+                self._rest_server(_MIRROR, mirror.hostname, volume, tools[mirror.hostname], "mirror_")
+            )
+        return files
 
     def source_files(self, tools: Mapping[str, BackupTools]) -> list[SwarmFile]:
         """Return the address, password and credentials of the read-only repository to restore from."""

@@ -178,7 +178,11 @@ def _wordpress(before: Facts, after: Facts) -> Iterator[Loss]:
 
 def _backup(before: Facts, after: Facts) -> Iterator[Loss]:
     if before["to"] != after["to"]:
-        yield Loss(f"backup.to {after['to']} leaves all earlier backups behind in {before['to']}")
+        old, new = (str(facts["to"]).partition(":/")[2] for facts in (before, after))
+        # The same directory on another server is the mirror, or is filled from it.
+        is_moved = old == new and not new.startswith("/")
+        which = "any backups that are not mirrored yet" if is_moved else "all earlier backups"
+        yield Loss(f"backup.to {after['to']} leaves {which} behind in {before['to']}")
     yield from _lowered("backup.keep", before, after, "backups")
 
 

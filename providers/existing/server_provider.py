@@ -35,12 +35,12 @@ from providers.swarm.silence import silent_are_gone
 UNINSTALL = "/usr/local/sbin/galera-swarm-uninstall"
 #: The volumes to delete from a released server, separated by spaces. Without it all data stays.
 DELETE_VOLUMES = "GALERA_SWARM_DELETE_VOLUMES"
-#: SERVER:PATH of the backup repository to delete as well. Its volume is only a mount of that directory.
+#: SERVER[,SERVER]:PATH of the backup repository and its mirror to delete. Their volumes are only mounts.
 DELETE_REPOSITORY = "GALERA_SWARM_DELETE_REPOSITORY"
 #: A file in which `down` collects a line for each server that could not be cleaned up.
 LEFT_BEHIND = "GALERA_SWARM_LEFT_BEHIND"
 #: Only restic's own files: the directory may be one that the user had before.
-_REPOSITORY_FILES = "data index snapshots locks keys config"
+_REPOSITORY_FILES = "data index snapshots locks keys config mirror-of mirror-draft"
 _CONNECT_SECONDS, _DELETE_CONNECT_SECONDS, _UNINSTALL_SECONDS = 30.0, 10.0, 2400.0
 _STATE = "/var/lib/galera-swarm"
 _FIREWALL = "/usr/local/sbin/galera-swarm-firewall"
@@ -181,8 +181,8 @@ def _record_left_behind(text: str) -> None:
 
 
 def _repository_to_delete(name: str) -> str:
-    server, _, path = os.environ.get(DELETE_REPOSITORY, "").partition(":")
-    return path if server == name else ""
+    servers, _, path = os.environ.get(DELETE_REPOSITORY, "").partition(":")
+    return path if name in servers.split(",") else ""
 
 
 def _run_uninstall(server: Session, server_id: str, repository: str) -> str:

@@ -92,6 +92,7 @@ class Backup(TypedDict, total=False):
     place: str
     ownPassword: bool
     passwordStored: bool
+    mirror: dict[str, str]
     uploads: dict[str, str]
     restoreFrom: str
 

@@ -111,9 +111,10 @@ class Survey:
 
 
 def backup_directory(outputs: Outputs, server: str) -> str:
-    """Return the directory of the backups, if it is on this server."""
-    host, _, path = outputs.get("backup", {}).get("place", "").partition(":")
-    return path if host == server and path.startswith("/") else ""
+    """Return the directory of the backups, if this server has it or its mirror."""
+    backup = outputs.get("backup", {})
+    host, _, path = backup.get("place", "").partition(":")
+    return path if server in (host, backup.get("mirror", {}).get("server")) and path.startswith("/") else ""
 
 
 def survey(server: Session) -> Survey:

@@ -24,7 +24,10 @@ _FAILING = ("late", "failed", "unknown")
 _STYLES = {**dict.fromkeys(_FAILING, "red"), "good": "green", "warning": "yellow"}
 _WHAT = ("backup", "proof", "log")
 #: Shown only when an agent reports them.
-_OPTIONAL = ("uploads", "binlog", "cleanup", "clock", "copy", "index", "restore", "space", "password")
+_OPTIONAL = (
+    *("mirror", "uploads", "binlog", "cleanup", "clock"),
+    *("copy", "index", "restore", "space", "password"),
+)
 _NEVER = datetime.min.replace(tzinfo=UTC)
 _UNSTORED = (
     "the generated backup password may exist only in this stack, and no backup can be read without it: store"
@@ -53,7 +56,11 @@ class AgentNow:
 
 def agents(outputs: Outputs) -> dict[str, str]:
     """Return the service of each server's agent; empty while there are no backups."""
-    return {agent["server"]: agent["service"] for agent in outputs.get("backup", {}).get("agents", ())}
+    backup = outputs.get("backup", {})
+    found = {agent["server"]: agent["service"] for agent in backup.get("agents", ())}
+    if found and (mirror := backup.get("mirror")):
+        found[mirror["server"]] = mirror["service"]
+    return found
 
 
 def ask_agent(session: Session, hostname: str, service: str) -> AgentNow:
@@ -91,7 +98,9 @@ def read_health(text: str) -> tuple[Health, ...]:
 def summary(rows: Sequence[AgentNow]) -> list[Health]:
     """Return the newest report on each subject, from any agent."""
     reports = [report for row in rows for report in row.health]
-    reports.sort(key=lambda report: (report.at or _NEVER, report.state == "failed"))
+    reports.sort(
+        key=lambda report: (report.at or _NEVER, report.state != "unknown", report.state == "failed")
+    )
     found = {report.what: report for report in reports}
     faults = "; ".join(f"{row.server}: {row.fault}" for row in rows if row.fault)
     return [

@@ -209,7 +209,7 @@ groups:
           or time() - max(node_textfile_mtime_seconds{file=~".*/backup.prom"}) > 900
         for: 10m
         annotations:
-          summary: "{{ if eq $labels.what `uploads` }}WordPress's uploads lack a current backup, or need a restore{{ else if $labels.what }}Overdue: {{ $labels.what }} of the database{{ else }}No backup agent is reporting{{ end }}"
+          summary: "{{ if eq $labels.what `uploads` }}WordPress's uploads lack a current backup, or need a restore{{ else if eq $labels.what `mirror` }}The mirror of the backup repository is missing or behind{{ else if $labels.what }}Overdue: {{ $labels.what }} of the database{{ else }}No backup agent is reporting{{ end }}"
           help: docs/runbooks/backup.md#a-backup-is-overdue
       - alert: BackupKeepsFailing
         expr: >-

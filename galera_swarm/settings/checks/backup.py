@@ -13,7 +13,6 @@ from galera_swarm.settings import my_cnf
 from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.checks.images import version
 from galera_swarm.settings.cron import CronError, expanded
-from galera_swarm.settings.model import carriers
 from galera_swarm.settings.model.backup import Backup, BackupStore
 from galera_swarm.settings.problems import Problem, show
 
@@ -71,16 +70,8 @@ def log(context: Context) -> Iterator[Problem]:
 
 
 def own_store(context: Context) -> Iterator[Problem]:
-    """Validate a `directory` repository, and warn if it shares a server with a member."""
-    section = _section(context)
-    if section is None:
-        return
-    server = section.to.server or context.config.servers.names[0]
-    carrying = {carrier.server.name for carrier in carriers(context.config)}
-    if section.to.kind == "directory" and server in carrying:
-        text = f"is on {server}, which also runs a member; losing that server loses the backups too"
-        yield Problem(key="backup.to", text=text, severity="warning")
-    if section.to.kind == "directory":
+    """Validate a `directory` repository."""
+    if (section := _section(context)) and section.to.kind == "directory":
         yield from _directory(context, section.to, "backup.to")
 
 
@@ -186,10 +177,7 @@ CHECKS = (
     Check(reads=("backup.schedule", "backup.verify"), find=schedules),
     Check(reads=(_ON, "database.mode", "database.flavor", "database.image"), find=members),
     Check(reads=(_ON, "database.myCnf"), find=log),
-    Check(
-        reads=(_ON, "backup.to", "servers.count", "servers.hostnamePrefix", "database.members"),
-        find=own_store,
-    ),
+    Check(reads=(_ON, "backup.to", "servers.count", "servers.hostnamePrefix"), find=own_store),
     Check(reads=(_ON, "backup.to"), find=own_bucket),
     Check(
         reads=(_ON, "backup.restoreFrom", "backup.to", "servers.count", "servers.hostnamePrefix"),

@@ -135,7 +135,7 @@ def positions(context: Context) -> Iterator[Problem]:
     at = next((at for at, name in enumerate(known[: len(now)]) if name not in now), None)
     if at is None:
         return
-    was, store = known[at], config.backup.to
+    was = known[at]
     reach = {  # how many servers, counted from the first, each service uses
         "etcd": config.etcd.members if config.etcd.enabled else 0,
         "Consul": len(now) if config.consul.enabled else 0,
@@ -146,12 +146,6 @@ def positions(context: Context) -> Iterator[Problem]:
         text = (
             f"lacks {was}, but with {' and '.join(moved)} servers leave from the end of their order"
             f" ({', '.join(known)}). To retire its machine, keep the name {was} and change its host"
-        )
-        yield Problem(key="servers.existing", text=text)
-    elif at == 0 and config.backup.enabled and store.kind == "directory" and not store.server:
-        text = (
-            f"lacks {was}, which holds the backup repository; name another server in backup.to.server,"
-            " where a new repository begins"
         )
         yield Problem(key="servers.existing", text=text)
 

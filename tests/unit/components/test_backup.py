@@ -90,16 +90,42 @@ def test_a_prover_beside_each_agent_with_its_files_and_its_members_volume(on: Fa
         assert own["placement"] == other["placement"]
         assert own["restartPolicy"]["condition"] == "any", "it exits after each restore test"
         assert own["containerSpec"]["commands"] == [*other["containerSpec"]["commands"], "prover"]
-        for part in ("image", "configs", "secrets", "mounts"):
+        for part in ("image", "configs", "secrets"):
             assert own["containerSpec"][part] == other["containerSpec"][part]
+        assert own["containerSpec"]["mounts"] == other["containerSpec"]["mounts"][:2]
 
 
 def test_the_directory_is_behind_a_server_of_its_own(on: FakeEngine) -> None:
     store = on[SERVICE, "backup-store"].plain["taskSpec"]
     assert store["placement"]["constraints"] == ["node.labels.galera-swarm.server==db-4"]
     assert [resource.name for resource in on.of_type(TOOLS) if resource.plain["directory"]] == [
-        "backup-tools-db-4"
+        "backup-tools-db-1",
+        "backup-tools-db-4",
     ]
+
+
+@pytest.mark.parametrize(
+    ("changes", "server", "agent"),
+    [
+        (ON, "db-1", "backup-1"),
+        ({"backup.enabled": True}, "db-2", "backup-2"),
+        ({"backup.enabled": True, "database.members": 1}, "db-2", "backup-mirror-agent"),
+    ],
+)
+def test_a_second_server_pulls_and_serves_the_mirror(
+    stacks: Stacks, changes: dict[str, Any], server: str, agent: str
+) -> None:
+    engine = stacks.deployed(changes)
+    tasks = {resource.name: resource.plain["taskSpec"] for resource in engine.of_type(SERVICE)}
+    assert [name for name, task in tasks.items() if "/opt/backup-mirror" in str(task)] == [agent]
+    for name in (agent, "backup-mirror"):
+        assert tasks[name]["placement"]["constraints"] == [f"node.labels.galera-swarm.server=={server}"]
+    assert engine.outputs["backup"]["mirror"] == {"server": server, "service": agent}
+
+
+def test_a_bucket_and_a_single_server_have_no_mirror(stacks: Stacks) -> None:
+    for changes in (S3, {"backup.enabled": True, "servers.count": 1}):
+        assert not [urn for urn in stacks.deployed(changes).registered if "mirror" in urn]
 
 
 def test_passwords_and_keys_are_in_secrets_only(stacks: Stacks, on: FakeEngine) -> None:
@@ -227,7 +253,7 @@ def test_both_bundles_begin_where_they_have_to(on: FakeEngine, tmp_path: Path) -
 def test_only_in_a_new_stack_the_tools_and_repository_do_not_wait_for_the_members(stacks: Stacks) -> None:
     changes = {"backup.enabled": True}
     new = again(stacks, None, changes)
-    early = {"backup-store", *(f"backup-tools-db-{number}" for number in (1, 2, 3))}
+    early = {"backup-store", "backup-mirror", *(f"backup-tools-db-{number}" for number in (1, 2, 3))}
     for engine, expected in ((new, early), (again(stacks, new, changes), set())):
         last = engine[SYNCED, "galera-3-synced"].urn
         parts = [

@@ -59,7 +59,7 @@ CASES: dict[str, tuple[dict[str, Any], Any, str]] = {
     "wordpress.uploads.s3Endpoint": (S3, "https://s3.example.com", "instead of s3 media"),
     "backup.enabled": (BACKUP, False, "cannot be restored"),
     "backup.to.kind": (BACKUP, BUCKET["backup.to"], "behind in db-1:/var/backups"),
-    "backup.to.server": (BACKUP | TWO, "db-2", "behind in db-1:/var/backups"),
+    "backup.to.server": (BACKUP | TWO, "db-2", "not mirrored yet behind in db-1:/var/backups"),
     "backup.to.path": (BACKUP, "/srv/other", "behind in db-1:/var/backups"),
     "backup.to.endpoint": (ON_S3, "https://other.example.com", "behind in https://s3.example.com/kept"),
     "backup.to.bucket": (ON_S3, "other", "behind in https://s3.example.com/kept"),

@@ -23,7 +23,9 @@ class FakeServer(Session):
         return Completed(exit_status=done.returncode, stdout=done.stdout, stderr=done.stderr)
 
 
-@pytest.mark.parametrize(("server", "left"), [("db-1", ["notes"]), ("db-2", ["config", "data", "notes"])])
+@pytest.mark.parametrize(
+    ("server", "left"), [("db-1", ["notes"]), ("db-1,db-2", ["notes"]), ("db-2", ["config", "data", "notes"])]
+)
 def test_only_restics_files_go_and_only_on_the_repositorys_server(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, server: str, left: list[str]
 ) -> None:

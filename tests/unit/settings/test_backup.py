@@ -115,9 +115,18 @@ def test_the_redo_log_outlasts_a_repository_that_stalls(user: str, pool: int, si
     assert {option.name: option.value for option in options}.get("innodb_log_file_size") == size
 
 
-def test_a_store_on_a_members_server_gets_a_warning() -> None:
-    (warning,) = problems_of(spoil({**ON, "backup.to.server": "db-1"}))
-    assert (warning.severity, warning.key) == ("warning", "backup.to")
+@pytest.mark.parametrize(
+    ("section", "server"),
+    [
+        ({}, "b"),
+        ({"to": {"server": "b"}}, "a"),
+        ({"to": {"kind": "s3"}}, ""),
+        ({"restoreFrom": {"server": "b"}}, "b"),
+        ({"restoreFrom": {"server": "b", "path": "/var/backups/galera-swarm/"}}, "c"),
+    ],
+)
+def test_the_mirror_is_on_the_first_server_whose_directory_is_unused(section: object, server: str) -> None:
+    assert Backup.model_validate(section).mirror_server(["a", "b", "c"]) == server
 
 
 def _options(user: str) -> dict[str, str | None]:

@@ -26,6 +26,11 @@ def test_a_service_without_data_is_not_named(service: str) -> None:
     assert sentence_with(service) == ""
 
 
+def test_a_directory_on_the_only_server_is_named() -> None:
+    config = StackConfig.model_validate({"backup": {"enabled": True}, "servers": {"count": 1}})
+    assert f"everything once {config.servers.names[0]} is lost" in outside_backups(config)
+
+
 def test_check_names_a_database_without_backups(capsys: pytest.CaptureFixture[str]) -> None:
     assert validate("dev", Path(__file__).parents[3], None) == 0
     assert "in no backup: the database (set backup.enabled)" in capsys.readouterr().err
@@ -35,7 +40,7 @@ def test_check_names_a_database_without_backups(capsys: pytest.CaptureFixture[st
     ("kind", "backup", "named"),
     [
         ("volume", {"enabled": True, "to": {"server": "db-2"}}, ""),
-        ("volume", {"enabled": True}, "uploads once db-1 is lost"),
+        ("volume", {"enabled": True}, ""),
         ("volume", {}, "uploads."),
         ("nfs", {"enabled": True}, "uploads."),
     ],

@@ -42,13 +42,14 @@ def volumes_of(resources: Resources) -> list[str]:
 
 
 def repository_of(resources: Resources) -> str:
-    """Return SERVER:PATH of a backup repository on an existing server, even a disabled one; else empty."""
+    """Return [MIRROR,]SERVER:PATH of a repository on existing servers, even a disabled one; else empty."""
     root = next((resource for resource in resources if resource.get("type") == "pulumi:pulumi:Stack"), {})
     backup = (root.get("outputs") or {}).get("backup") or {}
     is_kept = backup.get("kind") == "directory" and any(
         resource.get("type") == _EXISTING for resource in resources
     )
-    return str(backup["place"]) if is_kept else ""
+    mirror = f"{backup['mirror']['server']}," if "mirror" in backup else ""
+    return f"{mirror}{backup['place']}" if is_kept else ""
 
 
 def can_start_again(resources: Resources) -> bool:

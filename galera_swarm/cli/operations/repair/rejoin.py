@@ -69,6 +69,8 @@ class Rejoin:
             yield f"That disk may also hold the only copy of data of {' and '.join(sorted(services))}."
         if (place := self.outputs.get("backup", {}).get("place", "")).startswith(f"{self.host.name}:"):
             yield f"The backups in {place} are lost too if that directory is on the data disk."
+            if mirror := self.outputs["backup"].get("mirror"):
+                yield f"Then set backup.to.server to {mirror['server']}, which has their mirror."
 
     def check(self) -> Survey:
         """Return the server's inspected state. Raises ToolError unless the stack can do without it."""

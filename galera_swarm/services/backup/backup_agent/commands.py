@@ -9,9 +9,9 @@ do ask QUESTION [WORD...]   answer at once
 
 With `--source` as the first word, a job or a question reads the repository of `backup.restoreFrom`.
 
-The container itself uses `do serve ROLE` (agent, prover, room or uploads; see ../agent), `do stopped` at its
-end, and `do run JOB` for the process of a started job. `prove` is a restore test, `fetch` prepares a full
-restore, and `extract` is a partial restore.
+The container itself uses `do serve ROLE` (agent, prover, room, mirror or uploads; see ../agent),
+`do stopped` at its end, and `do run JOB` for the process of a started job. `prove` is a restore test, `fetch`
+prepares a full restore, and `extract` is a partial restore.
 """
 
 import json
@@ -25,7 +25,7 @@ from pathlib import Path
 
 from galera_swarm.services.agent_common.waiting import wait_for
 
-from . import daemon, jobs, keys, prover, restore, space, tables, uploads, windows
+from . import daemon, jobs, keys, mirror, prover, restore, space, tables, uploads, windows
 from .agent import Agent, connect
 from .archive import ARCHIVED, WAKE, archiving_member
 from .config import read_config
@@ -83,6 +83,8 @@ def _serve(agent: Agent, role: str) -> None:
         prover.serve_one(agent, lambda words, data: _outcome(lambda: _in_prover(agent, words, data)))
     elif role == "room":
         daemon.repeat(lambda: daemon.watch_space(agent))
+    elif role == "mirror":
+        daemon.run_loops(agent, lambda: mirror.follow(config))
     elif role == "uploads":
         with suppress(SqlError):
             agent.notebook.release_all()

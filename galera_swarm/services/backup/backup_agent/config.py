@@ -27,6 +27,8 @@ class Config:
     """The cluster to restore from the repository of `backup.restoreFrom`; empty if it has only one."""
     uploads: str = ""
     """Set if the service `backup-uploads` should be backing up WordPress's uploads."""
+    mirror: str = ""
+    """SERVER:PATH of the repository's mirror; empty without one."""
 
     archive_seconds: int = 20
     """The interval between checks for new transactions."""
@@ -43,6 +45,8 @@ class Config:
     """Temporary files, which are lost with the container."""
     store_dir: Path = Path("/opt/backup-store")
     """The repository, on the server that has it."""
+    mirror_dir: Path = Path("/opt/backup-mirror")
+    """Its mirror, on the server that has it."""
     uploads_dir: Path = Path("/uploads")
     metrics_dir: Path = Path("/run/backup-figures")
 

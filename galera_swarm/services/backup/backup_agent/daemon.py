@@ -15,7 +15,7 @@ from pathlib import Path
 
 from galera_swarm.services.agent_common.waiting import wait_for
 
-from . import clocks, health, peers, plugins, prover, purge, restore, space, tables, timeline
+from . import clocks, health, mirror, peers, plugins, prover, purge, restore, space, tables, timeline
 from .agent import Agent
 from .archive import ARCHIVED, WAKE, Archiver
 from .errors import BackupError
@@ -69,10 +69,16 @@ def serve(agent: Agent) -> None:
     loops: list[Callable[[], float]] = [archive, lambda: watch_member(agent), lambda: unlock(agent)]
     loops += [lambda: purge.watch(agent)]
     loops += [lambda: watch_space(agent)] if config.store_dir.is_dir() else []
-    loops += [lambda: _write_metrics(agent)] if config.metrics_dir.is_dir() else []
-    for loop in loops:
+    loops += [lambda: mirror.follow(config)] if config.mirror_dir.is_dir() else []
+    run_loops(agent, scheduler.poll, *loops)
+
+
+def run_loops(agent: Agent, first: Callable[[], float], *others: Callable[[], float]) -> None:
+    """Repeats each step in a thread of its own, and keeps the metrics current."""
+    metrics = [lambda: _write_metrics(agent)] if agent.config.metrics_dir.is_dir() else []
+    for loop in (*others, *metrics):
         threading.Thread(target=repeat, args=(loop,), daemon=True).start()
-    repeat(scheduler.poll)
+    repeat(first)
 
 
 def repeat(step: Callable[[], float]) -> None:
@@ -275,7 +281,10 @@ def health_now(agent: Agent) -> list[health.Health]:
         if restoring:  # which may be why no member runs
             return restoring
         raise
-    local, offsets = [*restoring, *space.health(agent, notes)], clock_offsets(agent.cluster.standings(2))
+    if config.member == mirror.AGENT:
+        return mirror.health(config, notes)
+    local = [*restoring, *space.health(agent, notes), *mirror.health(config, notes)]
+    offsets = clock_offsets(agent.cluster.standings(2))
     if skew := clocks.disagreement(offsets, config.member):
         local.append(health.Health("clock", 0, "failed", skew))
     if clocks.is_outvoted(0, offsets):  # this agent cannot know what is late

@@ -28,10 +28,11 @@ _TOO_SLOW = {
 class Health(NamedTuple):
     """One line of the backups' health.
 
-    what: backup, `proof` (restore test), log, binlog, cleanup, clock, copy, index, restore, space or
-    uploads.
+    what: backup, `proof` (restore test), log, binlog, cleanup, clock, copy, index, mirror, restore,
+    space or uploads.
 
-    at: 0 for never. state: good, none, late or failed; or warning, which fails nothing.
+    at: 0 for never. state: good, none, late or failed; unknown, if another agent knows; or warning, which
+    fails nothing.
     """
 
     what: str
@@ -123,7 +124,7 @@ def metrics(lines: Sequence[Health]) -> str:
     known = [*lines, *([] if any(line.what == "log" for line in lines) else [Health("log", 0, "late")])]
     families = {
         "time_seconds": [line.at for line in known],
-        "late": [int(line.state == "late") for line in known],
+        "late": [int(line.state in ("late", "unknown")) for line in known],
         "failed": [int(line.state == "failed") for line in known],
         "warning": [int(line.state == "warning") for line in known],
     }

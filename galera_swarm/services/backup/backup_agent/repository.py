@@ -21,7 +21,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, TypeVar
 
-from . import bucket
+from . import bucket, mirror
 from .catalogue import Catalogue, Owner, read_catalogue
 from .config import Config
 from .errors import BackupError
@@ -146,20 +146,27 @@ class Repository:
             self._notebook.write("gap", "the backup repository is new: a backup follows automatically")
         self._notebook.delete("full", "proof", "partial")
 
-    def _create(self, place: str) -> bool:
-        """Initialises the repository under a claim, since two concurrent inits would leave it unreadable.
-
-        Refuses if this location had one before: a new repository would hide that a disk is not mounted.
-        """
+    def _require_new(self, place: str) -> None:
+        """Refuses a location that had a repository: a new one would hide that a disk is not mounted."""
         if place and self._notebook.read()["place"].text == place:
+            server = self._config.mirror.partition(":")[0]
+            other = (
+                f"use its mirror (backup.to.server: {server})" if server else "name another place (backup.to)"
+            )
             message = (
                 f"the backup repository in {place.partition(' ')[2]} is gone: is its disk mounted? Bring it"
-                " back, or name another place (backup.to)"
+                f" back, or {other}"
             )
             raise BackupError(message)
+
+    def _create(self, place: str) -> bool:
+        """Initialises the repository under a claim, since two concurrent inits would leave it unreadable."""
+        self._require_new(place)
         init = ["init"]
         # The REST server does not sync `config`, without which no backup opens. restic itself does.
         if self._config.store_dir.is_dir():
+            if mirror.has_repository(self._config):
+                return False  # `create_directory` copies it
             note(local := self._config.spool / "directory", str(self._config.store_dir))
             init.append(f"--repository-file={local}")
         elif "@backup-store:" in text_of(self._config.secret("repository")):
@@ -188,8 +195,13 @@ class Repository:
         return True
 
     def create_directory(self) -> None:
-        """Creates a missing repository on this server, or reports to the other agents why that fails."""
+        """Creates a missing repository on this server, or reports to the other agents why that fails.
+
+        If the mirror has one, as after this server was replaced, that one is continued.
+        """
         store = self._config.store_dir
+        if (store / mirror.FOLLOWS).exists():  # the directory was the mirror before
+            remove(store / mirror.FOLLOWS)
         if (store / "config").exists():
             return
         try:
@@ -200,6 +212,9 @@ class Repository:
                     files = [path for path in store.glob("*/*") if path.is_file()]
                     if all(path.parent.name == "keys" for path in files):  # of an interrupted `restic init`
                         remove(*files)
+            if not (store / "config").exists():
+                self._require_new(text_of(self._config.secret("place")))
+                mirror.refill(self._config)
             self.open()
         except BackupError as exc:
             self._notebook.write("unmade", str(exc))

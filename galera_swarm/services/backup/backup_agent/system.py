@@ -54,8 +54,15 @@ def note(path: Path, text: str, *, durably: bool = False) -> None:
     finally:
         draft.unlink(missing_ok=True)
     if durably:
-        directory = os.open(path.parent, os.O_RDONLY)
+        sync_directory(path.parent)
+
+
+def sync_directory(path: Path) -> None:
+    """Makes the creation and removal of its entries durable."""
+    directory = os.open(path, os.O_RDONLY)
+    try:
         os.fsync(directory)
+    finally:
         os.close(directory)
 
 

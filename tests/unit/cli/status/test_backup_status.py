@@ -41,6 +41,14 @@ def test_what_is_overdue_fails(rows: list[AgentNow], trouble: str) -> None:
     assert trouble in " ".join(report.trouble for report in summary(rows))
 
 
+@pytest.mark.parametrize(
+    ("own", "fails"), [("", True), ("mirror\t5\tlate\t\n", True), ("mirror\t0\tnone\t\n", False)]
+)
+def test_only_the_mirrors_own_agent_vouches_for_it(own: str, fails: bool) -> None:
+    texts = (HEALTH + own, HEALTH + LOG + "mirror\t0\tunknown\t\n")
+    assert VIEW.fails([AgentNow(server="db", health=read_health(text)) for text in texts]) == fails
+
+
 def test_a_reason_may_have_tabs_in_it() -> None:
     """A crashed program prints a stack trace, whose lines begin with a tab."""
     (log,) = read_health("log\t5\tlate\tthe store answered: main.main() \tmain.go:12\n")

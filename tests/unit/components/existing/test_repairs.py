@@ -26,12 +26,23 @@ def test_any_server_is_removed_in_one_run_and_the_others_keep_their_services(
     own = ("galera", "load-balancer", "backup", "backup-proof", "monitoring-server", "monitoring-engine")
     services = {what: how for what, how in touched(after).items() if what.startswith(SERVICE)}
     assert services.pop(f"{SERVICE} monitoring") == services.pop(f"{SERVICE} cluster-checks") == "update"
+    if removed <= 2:  # the mirror is on the second server that stays, and the agents are told so
+        assert after.outputs["backup"]["mirror"]["server"] == "db-3"
+        moved = [f"{name}-{number}" for name in ("backup", "backup-proof") for number in staying]
+        assert {services.pop(f"{SERVICE} {name}") for name in (*moved, "backup-mirror")} == {"update"}
     assert services == {f"{SERVICE} {name}-{removed}": "delete" for name in own}
     assert [
         what for what, how in touched(after).items() if how == "replace" and "monitoring" not in what
     ] == []
     assert balancer_services(after.outputs) == {f"db-{n}": f"load-balancer-{n}" for n in staying}  # type: ignore[arg-type]
     assert touched(project.up(listed(*staying), **sections)) == {}
+
+
+def test_without_the_first_server_the_mirror_becomes_the_repository(project: Project) -> None:
+    before = project.up(listed(1, 2, 3, 4), backup={"enabled": True}).outputs["backup"]
+    after = project.up(listed(2, 3, 4), backup={"enabled": True}).outputs["backup"]
+    assert after["place"] == before["place"].replace("db-1", before["mirror"]["server"])
+    assert after["mirror"] == {"server": "db-3", "service": "backup-3"}
 
 
 def test_a_gap_in_the_numbers_stays_when_a_server_is_added(project: Project) -> None:
@@ -46,7 +57,6 @@ def test_a_gap_in_the_numbers_stays_when_a_server_is_added(project: Project) -> 
         ({"etcd": {"enabled": True}}, "with etcd servers leave from the end"),
         ({"consul": {"enabled": True}}, "with Consul servers leave from the end"),
         ({"aerospike": {"enabled": True}}, "with Aerospike servers leave from the end"),
-        ({"backup": {"enabled": True}}, "lacks db-1, which holds the backup repository"),
         ({"swarm": {"managers": 1}}, "give the swarm three managers first"),
     ],
 )
