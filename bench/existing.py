@@ -47,6 +47,7 @@ def _stack(directory: Path) -> Iterator[Stack]:
     key, dev = directory / "key", dev_config()
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
     config = {section: dev[section] for section in ("host", "network", "database")}
+    config["backup"] = {"enabled": False}  # as in the dev stack
     stack = Stack(name=NAME, config_file=directory / f"Pulumi.{NAME}.yaml", config=config)
     try:
         with ThreadPoolExecutor() as pool:

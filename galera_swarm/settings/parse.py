@@ -13,6 +13,7 @@ from galera_swarm.settings import (
     changes,
     checks,
     datacenters,
+    default_backup,
     default_tls,
     existing,
     failure_detection,
@@ -82,19 +83,24 @@ def parse(
         records=records or {},
         today=today or date.today(),
     )
-    problems = _problems(shape, context, encrypted, extra_checks)
+    context, obstacles = default_backup.settled(
+        context, given.get("backup"), lambda trial: _problems(shape, trial, encrypted, ())
+    )
+    problems = _problems(shape, context, encrypted, extra_checks) + obstacles
     if any(problem.severity == "error" for problem in problems):
         return problems
     note = running.upgrade_note(kept, without_tls)
-    record = changes.record(shape.config.model_dump(by_alias=True, exclude_unset=True), secret_keys or ())
+    written = shape.config.model_dump(by_alias=True, exclude_unset=True)
+    if context.config.backup.enabled:  # so that a preview names it, also where the default switches it on
+        written.setdefault("backup", {})["enabled"] = True
     return Settings(
         stack=stack,
         root=root,
-        config=config,
+        config=context.config,
         warnings=tuple(problems),
         note=note,
         records=records or {},
-        given=record,
+        given=changes.record(written, secret_keys or ()),
     )
 
 

@@ -51,10 +51,11 @@ def read_shape(raw: Raw) -> Shape:
 
 
 def _without_once_off(raw: Raw) -> Raw:
-    return {name: value for name, value in raw.items() if name not in ONCE_OFF or not _is_off(value)}
+    return {name: value for name, value in raw.items() if name not in ONCE_OFF or not is_off(value)}
 
 
-def _is_off(value: Any) -> bool:
+def is_off(value: Any) -> bool:
+    """Return whether a raw section is explicitly disabled."""
     return value is False or (isinstance(value, dict) and value.get("enabled") is False)
 
 

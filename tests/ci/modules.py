@@ -360,7 +360,7 @@ MODULES = (
     # Stacks with further services.
     Module("services/aerospike", 12, 32, "components/aerospike/ providers/aerospike/ services/aerospike/"),
     Module("services/alerts", 14, 11, _MONITORING),
-    Module("services/backup_mirror", 9, 5, "components/backup/ services/backup/backup_agent/mirror.py"),
+    Module("services/backup_mirror", 9, 42, "components/backup/ services/backup/backup_agent/mirror.py"),
     Module("services/backup_copy", 6, 20, "operations/backup/copy providers/backup/password.py"),
     Module(
         "services/clone", 5, 18, "components/backup/ commands/backups.py tests/e2e/services/stack_commands.py"

@@ -36,7 +36,9 @@ def programs_below(pid: int) -> list[int]:
 def test_the_next_up_finishes_the_preparation_of_an_existing_server(tmp_path: Path) -> None:
     key = tmp_path / "key"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
-    config = {section: dev_config()[section] for section in ("host", "database")}
+    config = {section: dev_config()[section] for section in ("host", "database")} | {
+        "backup": {"enabled": False}
+    }
     stack = Stack(NAME, tmp_path / f"Pulumi.{NAME}.yaml", config)
     bring_images(*images_of(dev_config()), timeout=900)
     try:

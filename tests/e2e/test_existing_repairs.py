@@ -53,6 +53,7 @@ def stack_file() -> Stack:
     # Growing a mounted ext4 takes CAP_SYS_RESOURCE, which the sandbox's servers lack.
     host = dev["host"] | {"dataDisk": {"filesystem": "btrfs"}}
     config = {"host": host, "database": dev["database"], "loadBalancer": {"enabled": True}}
+    config["backup"] = {"enabled": False}
     return Stack(name=NAME, config_file=ROOT / f"Pulumi.{NAME}.yaml", config=config)
 
 

@@ -141,7 +141,7 @@ class Site:
 @pytest.fixture(scope="module")
 def site(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     keys, dev = tmp_path_factory.mktemp("keys"), dev_config()
-    config = {"host": dev["host"], "database": dev["database"]}
+    config = {"host": dev["host"], "database": dev["database"], "backup": {"enabled": False}}
     made = Site(keys, Stack(name=NAME, config_file=ROOT / f"Pulumi.{NAME}.yaml", config=config))
     with subprocess.Popen(["ssh-agent", "-D", "-a", str(keys / "agent")], stdout=subprocess.DEVNULL) as agent:
         try:

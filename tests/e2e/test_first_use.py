@@ -117,7 +117,9 @@ class Site:
 
 @pytest.fixture(scope="module")
 def site(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    config = {section: dev_config()[section] for section in ("host", "database")}
+    config = {section: dev_config()[section] for section in ("host", "database")} | {
+        "backup": {"enabled": False}
+    }
     file = Stack(name=NAME, config_file=ROOT / f"Pulumi.{NAME}.yaml", config=config)
     made = Site(tmp_path_factory.mktemp("keys") / "key", file)
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", made.key], check=True)

@@ -208,6 +208,7 @@ def test_a_destroy_keeps_the_only_passwords_of_data_that_stays(tmp_path: Path) -
     server = json.loads(sandbox("plain", "add", STAGING, f"--key={tmp_path}/key.pub", "--reinstall").stdout)
     run("tools/run", "pulumi", "stack", "init", STAGING, "--no-select", "--copy-config-from", LIVE)
     pulumi(STAGING, "config", "rm-all", "cloud", "servers")
+    configure(STAGING, "backup.enabled", "false")
     for name, value in {**server, "keyFile": f"{tmp_path}/key"}.items():
         configure(STAGING, f"servers.existing[0].{name}", str(value), "--plaintext")
     pulumi(STAGING, "up", *NOW)

@@ -66,7 +66,7 @@ def test_a_stack_of_0_3_0_forgets_the_personal_key_and_gets_its_copy(tmp_path: P
     subprocess.run(["ssh-keygen", "-q", "-t", "rsa", "-N", "", "-f", key], check=True)
     added = sandbox("plain", "add", NAME, f"--key={key}.pub", "--user=deploy", "--reinstall")
     assert added.returncode == 0, added.stderr
-    config = {"host": dev["host"], "database": dev["database"]}
+    config = {"host": dev["host"], "database": dev["database"], "backup": {"enabled": False}}
     old = Stack(NAME, ROOT / f"Pulumi.{NAME}.yaml", config, program=checkout_of("fbccfe4", tmp_path / "old"))
     old.set("servers.existing", [json.loads(added.stdout) | {"name": "db-1", "keyFile": str(key)}])
     secret = key.read_text().splitlines()[9]

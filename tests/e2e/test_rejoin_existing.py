@@ -35,7 +35,7 @@ class ExistingSite(Site):
             done = sandbox("plain", "add", name, f"--key={key}.pub", "--reinstall", *shape)
             assert done.returncode == 0, done.stderr
             entries.append({**json.loads(done.stdout), "name": f"db-{number}", "keyFile": str(key)})
-        self.stack.config = {"host": dev["host"], "database": dev["database"]}
+        self.stack.config = {"host": dev["host"], "database": dev["database"], "backup": {"enabled": False}}
         self.stack.set("servers.existing", entries)
         run(self, "up")
         self.outputs = self.stack.outputs()

@@ -103,7 +103,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 @pytest.fixture(scope="module")
 def site(server: Server) -> Iterator[Site]:
     dev = dev_config()
-    config = {"host": dev["host"], "database": dev["database"]}
+    config = {"host": dev["host"], "database": dev["database"], "backup": {"enabled": False}}
     file = Stack(name=NAME, config_file=ROOT / f"Pulumi.{NAME}.yaml", config=config)
     entry = {"host": SERVER.private_ip, "keyFile": str(server.key), "dataDisk": "/dev/mapper/data"}
     site = Site(file, {SERVER.name: entry})

@@ -21,7 +21,7 @@ NAME = "test-mirror"
 
 
 @pytest.fixture
-def stack(running_sandbox: None) -> Iterator[Stack]:
+def site(running_sandbox: None) -> Iterator[Stack]:
     bring_images(Backup().image, Backup().store_image, Backup().agent_image, timeout=2700)
     made = Stack(NAME, ROOT / f"Pulumi.{NAME}.yaml", dev_config())
     made.set("servers.hostnamePrefix", "mirror")
@@ -35,8 +35,8 @@ def stack(running_sandbox: None) -> Iterator[Stack]:
         shutil.rmtree(ROOT / ".secrets" / NAME, ignore_errors=True)
 
 
-def backups_in_status(stack: Stack) -> dict[str, Any]:
-    return dict(json.loads(run(stack, "status", "--json", status=None))["backup"])
+def backups_in_status(site: Stack) -> dict[str, Any]:
+    return dict(json.loads(run(site, "status", "--json", status=None))["backup"])
 
 
 def in_mirror(password: str, words: str) -> str:
@@ -49,18 +49,18 @@ def in_mirror(password: str, words: str) -> str:
     ).stdout
 
 
-def test_a_moment_and_the_state_outlive_the_first_server(stack: Stack, tmp_path: Path) -> None:
-    outputs = stack.outputs()
-    sql(stack, "CREATE TABLE orders (id INT PRIMARY KEY); INSERT INTO orders VALUES (1)")
-    await_condition("a backup", lambda: backups_in_status(stack)["backup"]["state"] == "good", 300, every=5)
-    sql(stack, "INSERT INTO orders VALUES (2)")
+def test_a_moment_and_the_state_outlive_the_first_server(site: Stack, tmp_path: Path) -> None:
+    outputs = site.outputs()
+    sql(site, "CREATE TABLE orders (id INT PRIMARY KEY); INSERT INTO orders VALUES (1)")
+    await_condition("a backup", lambda: backups_in_status(site)["backup"]["state"] == "good", 300, every=5)
+    sql(site, "INSERT INTO orders VALUES (2)")
     moment = restore_point()
-    sql(stack, "DROP TABLE orders")
+    sql(site, "DROP TABLE orders")
     # No backup after this one can lead to the moment.
     dropped = restore_point()
 
     def is_mirrored() -> bool:
-        times = {what: row["last"] or "" for what, row in backups_in_status(stack).items()}
+        times = {what: row["last"] or "" for what, row in backups_in_status(site).items()}
         return min(times["log"], times["mirror"])[:19].replace("T", " ") > dropped[:19].replace("T", " ")
 
     await_condition("the mirror", is_mirrored, 300, every=5)
@@ -71,17 +71,17 @@ def test_a_moment_and_the_state_outlive_the_first_server(stack: Stack, tmp_path:
     (state := tmp_path / "state.json").write_text(
         in_mirror(outputs["backupPassword"], "dump --tag state latest state.json")
     )
-    stack.run("rm", "--yes", "--force", "--preserve-config")
-    run(stack, "recover-state", "--file", str(state), "--yes")
-    assert stack.outputs() == outputs
+    site.run("rm", "--yes", "--force", "--preserve-config")
+    run(site, "recover-state", "--file", str(state), "--yes")
+    assert site.outputs() == outputs
 
-    stack.run("refresh", "--yes", "--skip-preview", "--target", "**VirtualGuest::mirror-1")
-    run(stack, "up", "--yes")
+    site.run("refresh", "--yes", "--skip-preview", "--target", "**VirtualGuest::mirror-1")
+    run(site, "up", "--yes")
     await_condition(
         "the mirror of the new server's repository",
-        lambda: {backups_in_status(stack)[what]["state"] for what in ("mirror", "backup")} == {"good"},
+        lambda: {backups_in_status(site)[what]["state"] for what in ("mirror", "backup")} == {"good"},
         300,
         every=5,
     )
-    run(stack, "restore", "--to", moment, "--yes")
-    assert sql(stack, "SELECT SUM(id) FROM orders")[-1] == "3"
+    run(site, "restore", "--to", moment, "--yes")
+    assert sql(site, "SELECT SUM(id) FROM orders")[-1] == "3"

@@ -8,7 +8,7 @@ import pytest
 from components import image_tags
 from components.image_tags import IMAGE_TAGS
 from galera_swarm.settings import Problem, Settings, parse
-from tests.unit.settings.config import TODAY, spoil
+from tests.unit.settings.config import NO_BACKUPS, TODAY, spoil
 
 
 @pytest.fixture
@@ -27,7 +27,12 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 def found(changes: dict[str, Any], images: dict[str, str]) -> list[Problem]:
     images = {"backup.agentImage": "python:3.13-slim", **images}
     outcome = parse(
-        spoil(changes), "dev", Path("/nowhere"), extra_checks=(IMAGE_TAGS,), images=images, today=TODAY
+        spoil({**changes, **NO_BACKUPS}),
+        "dev",
+        Path("/nowhere"),
+        extra_checks=(IMAGE_TAGS,),
+        images=images,
+        today=TODAY,
     )
     return [] if isinstance(outcome, Settings) else outcome
 

@@ -105,6 +105,7 @@ def assert_refused(changes: Mapping[str, Any], key: str, words: str, root: Path)
 THREE = ["tor01", "mon01", "wdc04"]
 NUMBERS = {"tor01": 25, "mon01": 48, "wdc04": 94}
 
+NO_BACKUPS = {"backup.enabled": False}
 BALANCER = {"loadBalancer.enabled": True}
 SITE = {
     **BALANCER,

@@ -4,9 +4,10 @@ from typing import Any
 
 import pytest
 
+from galera_swarm.settings import changes as settings_changes
 from galera_swarm.settings import my_cnf
 from galera_swarm.settings.model.backup import Backup
-from tests.unit.settings.config import problems_of, spoil
+from tests.unit.settings.config import MISSING, problems_of, sound, spoil
 
 ON: dict[str, Any] = {
     "backup.enabled": True,
@@ -127,6 +128,47 @@ def test_the_redo_log_outlasts_a_repository_that_stalls(user: str, pool: int, si
 )
 def test_the_mirror_is_on_the_first_server_whose_directory_is_unused(section: object, server: str) -> None:
     assert Backup.model_validate(section).mirror_server(["a", "b", "c"]) == server
+
+
+UNFIT = {"database.myCnf": "[mysqld]\nbinlog-ignore-db=x\n"}
+EXISTING = {"cloud": MISSING, "servers": {"existing": [{"name": "db-1", "host": "192.0.2.1"}]}}
+
+
+@pytest.mark.parametrize(
+    ("changes", "is_on", "obstacle"),
+    [
+        ({}, True, None),
+        (EXISTING, True, None),
+        ({"servers.count": 1, "servers.memoryMb": 1024}, True, None),
+        ({"backup.keep.last": 5}, True, None),
+        ({"backup.enabled": False}, False, None),
+        ({"backup": False}, False, None),
+        ({"cloud.endpoint": "http://127.0.0.1:8080/xmlrpc/v3.1"}, False, None),
+        ({"database.mode": "homogeneous", "etcd.enabled": True}, False, None),
+        ({"database.flavor": "percona-xtradb-cluster"}, False, None),
+        ({"database.image": "mariadb:10.6"}, False, None),
+        (UNFIT, False, "database.myCnf"),
+        ({"network.subnet": "172.16.0.0/28"}, False, "network.subnet"),
+        ({"backup.to.server": "db-9"}, False, "backup.to.server"),
+    ],
+)
+def test_backups_are_on_by_default_where_they_work(
+    changes: dict[str, Any], is_on: bool, obstacle: str | None
+) -> None:
+    settings = sound(spoil(changes))
+    assert (settings.backup.enabled, "log_bin" in settings.my_cnf) == (is_on, is_on)
+    named = [warning.key for warning in settings.warnings if "backups are off" in warning.text]
+    assert named == ([obstacle] if obstacle else [])
+
+
+def test_a_setting_does_not_switch_running_backups_off() -> None:
+    found = problems_of(spoil(UNFIT), images={"backup.image": Backup().image})
+    assert [(problem.key, problem.severity) for problem in found] == [("database.myCnf", "error")]
+
+
+def test_the_preview_of_a_running_stack_names_the_new_default() -> None:
+    before, after = sound(spoil({"backup.enabled": False})), sound()
+    assert settings_changes.differences(before.given, after.given) == ["backup.enabled: (not set) → true"]
 
 
 def _options(user: str) -> dict[str, str | None]:

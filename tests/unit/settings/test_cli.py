@@ -11,6 +11,7 @@ from galera_swarm.settings import schema
 from galera_swarm.settings.__main__ import main
 from tests.unit.settings.old_images import STATE
 
+OF_BACKUPS = ("restic/restic:0.19.1", "restic/rest-server:0.14.0", "python:3.13-slim")
 SOUND_FILE = """
 encryptionsalt: v1:x
 config:
@@ -56,7 +57,7 @@ def test_needs_lists_each_image_and_system_once(tmp_path: Path, capsys: pytest.C
     assert main(["needs", "--stack", "test", "--root", str(tmp_path)]) == 0
     first, *rest = capsys.readouterr().out.splitlines()
     assert first.startswith("image mariadb:")
-    assert rest == ["image python:3.13-slim", "os DEBIAN_13_64", "os UBUNTU_24_64"]
+    assert rest == [*(f"image {image}" for image in OF_BACKUPS), "os DEBIAN_13_64", "os UBUNTU_24_64"]
 
 
 def test_problems_are_listed_with_exit_status_1(check, capsys: pytest.CaptureFixture[str]) -> None:
@@ -118,7 +119,7 @@ def test_the_images_of_a_stack_that_is_up_stay(
         capsys.readouterr()
         monkeypatch.setattr(sys, "stdin", io.StringIO(json.dumps(state)))
         assert main([*command, "--running", "-"]) == 0
-        assert capsys.readouterr().out == f"{image}\npython:3.13-slim\n"
+        assert capsys.readouterr().out.splitlines() == [image, *OF_BACKUPS]
     monkeypatch.setattr(sys, "stdin", io.StringIO("half a st"))
     assert main([*command, "--running", "-"]) == 1
     assert "not a Pulumi state export" in capsys.readouterr().err

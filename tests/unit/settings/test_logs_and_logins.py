@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from galera_swarm.settings import my_cnf
-from tests.unit.settings.config import each_refused, problems_of, sound, spoil
+from tests.unit.settings.config import NO_BACKUPS, each_refused, problems_of, sound, spoil
 
 PERCONA = {"database.flavor": "percona-xtradb-cluster"}
 PASSED_ON = {"loadBalancer": {"enabled": True, "clientAddress": True}, "network.subnet": "172.16.100.0/24"}
@@ -95,7 +95,9 @@ def test_the_users_own_options_count(changes: dict[str, Any], option: str, value
 
 
 def test_a_stack_without_logs_keeps_its_option_file() -> None:
-    assert sound(spoil(_option("wait_timeout = 60"))).my_cnf == "[mysqld]\nwait_timeout = 60\n"
+    assert (
+        sound(spoil({**_option("wait_timeout = 60"), **NO_BACKUPS})).my_cnf == "[mysqld]\nwait_timeout = 60\n"
+    )
 
 
 @pytest.mark.parametrize(

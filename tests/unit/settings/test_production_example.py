@@ -17,11 +17,13 @@ BUCKET_KEYS = {"backup.to.accessKey": "access", "backup.to.secretKey": "secret"}
     [(on_softlayer(), CREDENTIALS), (on_existing_servers(), {})],
     ids=["cloud", "existing"],
 )
-def test_the_only_warning_ends_with_the_bucket(text: str, environ: dict[str, str], tmp_path: Path) -> None:
+def test_it_has_no_warning_with_or_without_the_bucket(
+    text: str, environ: dict[str, str], tmp_path: Path
+) -> None:
     file = tmp_path / "Pulumi.prod.yaml"
     file.write_text(text)
     settings = sound(stack_file.read(file), tmp_path, environ=environ, secret_keys=set())
-    assert [warning.key for warning in settings.warnings] == ["backup.to"]
+    assert settings.warnings == ()
     assert bool(settings.config.servers.existing) == (not environ)
     services = {name for name, service in settings.config.services.items() if service.enabled}
     assert services == {"loadBalancer", "backup", "monitoring"}

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.settings.config import BALANCER, SITE, assert_refused, problems_of, sound, spoil
+from tests.unit.settings.config import BALANCER, NO_BACKUPS, SITE, assert_refused, problems_of, sound, spoil
 
 S3 = {
     "kind": "s3",
@@ -204,12 +204,12 @@ def test_start_empty_gets_a_warning() -> None:
 
 
 def test_its_image_is_brought_to_the_servers_where_it_is_on() -> None:
-    assert sound(spoil(BALANCER)).images[1:-1] == ("haproxy:3.2",)
+    assert sound(spoil({**BALANCER, **NO_BACKUPS})).images[1:-1] == ("haproxy:3.2",)
     assert "haproxy:3.2" not in sound().images
 
 
 def test_a_site_is_accepted_and_its_image_brought_to_the_servers() -> None:
-    settings = sound(spoil(SITE))
+    settings = sound(spoil({**SITE, **NO_BACKUPS}))
     assert settings.images[1:-1] == ("haproxy:3.2", "wordpress:7.1-apache")
     assert sound(spoil({**SITE, "wordpress.uploads": NFS})).wordpress.uploads.kind == "nfs"
     assert sound(spoil({**SITE, "wordpress.url": "https://blog.example.com:8443"})).wordpress.url

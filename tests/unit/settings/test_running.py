@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from galera_swarm.settings import running
-from tests.unit.settings.config import MISSING, problems_of, sound, spoil
+from tests.unit.settings.config import MISSING, NO_BACKUPS, problems_of, sound, spoil
 from tests.unit.settings.old_images import DIGEST, NAMES, OLD, STATE, pinned, service
 
 
@@ -22,7 +22,7 @@ def test_an_old_stack_keeps_all_that_it_runs(state: dict[str, Any]) -> None:
     assert images == OLD
     on = {f"{key.split('.')[0]}.enabled": True for key in OLD if not key.startswith("database")}
     site = {"wordpress.adminEmail": "a@example.com", "wordpress.uploads": {"kind": "volume"}}
-    settings = sound(spoil({**on, **site, "servers.memoryMb": 8192}), images=images)
+    settings = sound(spoil({**on, **site, **NO_BACKUPS, "servers.memoryMb": 8192}), images=images)
     assert set(settings.images) == {*OLD.values(), settings.backup.agent_image}
 
 
@@ -44,7 +44,9 @@ def test_a_configured_image_is_used_and_stays_when_the_key_is_removed() -> None:
 
 
 def test_a_service_that_is_new_to_an_old_stack_is_as_in_a_new_one() -> None:
-    settings = sound(spoil({"loadBalancer.enabled": True}), images={"database.image": "mariadb:10.11"})
+    settings = sound(
+        spoil({"loadBalancer.enabled": True, **NO_BACKUPS}), images={"database.image": "mariadb:10.11"}
+    )
     assert settings.images == ("mariadb:10.11", "haproxy:3.2", "python:3.13-slim")
 
 

@@ -101,7 +101,9 @@ def test_two_lost_servers_are_replaced_around_the_survivor(project: Project) -> 
     entries = lose_two(project)
     changes = touched(project.up(entries))
     assert [changes[f"{EXISTING} db-{n}"] for n in (1, 2, 3)] == ["replace", "replace", "update"]
-    assert [what for what in changes if "birth" in what or what.startswith((SERVICE, NETWORK))] == []
+    changed = [what for what in changes if "birth" in what or what.startswith((SERVICE, NETWORK))]
+    agents = {f"{SERVICE} {name}-{number}" for name in ("backup", "backup-proof") for number in (1, 2, 3)}
+    assert set(changed) == agents, "only they are told of the repository's new server"
     assert touched(project.up(entries)) == {}
 
 

@@ -95,7 +95,7 @@ def test_a_new_server_goes_last_whatever_its_name_and_joins_after_all_firewalls_
     assert places(grown) == {"galera-1": "db-5", "galera-2": "db-6", "galera-3": "db-7", "galera-4": "db-1"}
     assert [
         what for what in touched(grown) if what.startswith((SERVICE, COMMAND)) and "db-1" not in what
-    ] == [f"{SERVICE} galera-4"]
+    ] == [f"{SERVICE} {name}-4" for name in ("galera", "backup-proof", "backup")]
     assert {resource.urn for resource in grown.of_type(EXISTING)} <= grown.before(grown[NODE, "swarm-db-1"])
     assert touched(project.up(listed(5, 6, 7)))[f"{EXISTING} db-1"] == "delete"
 
