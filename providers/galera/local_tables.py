@@ -20,7 +20,7 @@ from providers.containers import find_container
 from providers.galera.errors import GaleraError
 from providers.galera.running_members import PATIENCE_SECONDS
 from providers.galera.upgrade_path import UNTOUCHED
-from providers.ssh import SshError, Target, connect
+from providers.ssh import Completed, SshError, Target, connect
 
 _SECONDS = 120
 _OWN_MODE = re.compile(r"(?im)^\s*(loose[-_])?wsrep[-_]mode\s*=")
@@ -95,15 +95,25 @@ def require_innodb(props: Mapping[str, Any]) -> None:
         raise GaleraError("\n".join(map(printable, _refusal(answers))))
 
 
-def _ask(member: Mapping[str, Any]) -> Listing | None:
+def run_query(member: Mapping[str, Any], query: str) -> Completed | None:
+    """Run SQL as root in a member's container, whatever its release. None if its server does not answer."""
     container = find_container(str(member.get("service") or member["member"]))
     command = f'{container}; [ -z "$c" ] || docker exec -i "$c" bash -c {shlex.quote(_CLIENT)}'
     try:
         with connect(Target.from_inputs(member["ssh"]), deadline_seconds=PATIENCE_SECONDS) as server:
-            done = server.run(command, stdin=_QUERY, timeout_seconds=_SECONDS)
+            return server.run(command, stdin=query, timeout_seconds=_SECONDS)
     except SshError:
         return None
-    if not done.stdout.startswith("mode\t"):
+
+
+def values_of(line: str) -> list[str]:
+    """Return the columns of a line that `run_query` has printed."""
+    return [re.sub(r"\\(.)", lambda m: _ESCAPES.get(m[1], m[1]), text) for text in line.split("\t")]
+
+
+def _ask(member: Mapping[str, Any]) -> Listing | None:
+    done = run_query(member, _QUERY)
+    if not done or not done.stdout.startswith("mode\t"):
         return None
     if not done.ok:
         print(f"warning: the tables of {member['member']} were not listed: {done.reason()}", file=sys.stderr)
@@ -115,7 +125,7 @@ def _parsed(output: str) -> Listing:
     first, *lines = output.split("\n")
     tables: list[Table] = []
     for line in lines:
-        match [re.sub(r"\\(.)", lambda m: _ESCAPES.get(m[1], m[1]), text) for text in line.split("\t")]:
+        match values_of(line):
             case ["table", database, name]:
                 tables.append(Table(database, name))
             case ["column", name]:

@@ -16,6 +16,7 @@ from pulumi.dynamic import CreateResult, DiffResult, UpdateResult
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.galera.backup_first import ensure_backup
 from providers.galera.birth_provider import MemberVolume
+from providers.galera.copied_roles import require_no_copied_roles
 from providers.galera.errors import GaleraError
 from providers.galera.local_tables import require_innodb
 from providers.galera.running_members import member_run, member_runs
@@ -68,11 +69,12 @@ class TriedConfigurationProvider(StatelessProvider):
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
         """Treat a state from before TLS support as one without TLS.
 
-        Tables that are not InnoDB are refused here, so that a preview already stops the run.
+        Tables that are not InnoDB and copied roles are refused here, so that a preview already stops the run.
         """
         may_change_mode = any(changed(_olds.get(key), _news.get(key)) for key in ("scripts", "my_cnf"))
         if may_change_mode and not holds_unknown([_news["members"], _news["my_cnf"]]):
             require_innodb(_news)
+            require_no_copied_roles(_news)
         return super().diff(_id, {"tls": WITHOUT_TLS, **_olds}, _news)
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:

@@ -198,7 +198,12 @@ MODULES = (
     ),
     Module("galera_service/sst_options", 1, 33, _members("transfer/wsrep_sst")),
     Module("galera_service/sql_client", 1, 3, "operations/shell/"),
-    Module("galera_service/engines", 2, 42, "providers/galera/local_tables services/agent_common/engines"),
+    Module(
+        "galera_service/engines",
+        2,
+        42,
+        "providers/galera/local_tables providers/galera/copied_roles services/agent_common/engines",
+    ),
     Module(
         "galera_service/connections", 3, 21, _members("routing/poll", "server/server", "transfer/wsrep_sst")
     ),

@@ -135,3 +135,39 @@ def test_a_table_that_only_one_member_has_gets_no_statements_that_would_evict_th
         pair.sql(2, "CREATE TABLE d.t ENGINE = MyISAM SELECT 1 AS n")
         message = refusal(pair, 1, 2)
     assert ("`d`.`t` exists only on galera-2" in message, "INSERT" in message) == (True, False)
+
+
+def test_up_stops_for_the_roles_of_a_finished_migration(pair: Members) -> None:
+    state = "mysql.galera_swarm_replication"
+    for statement in (
+        "CREATE TABLE d.t (n INT PRIMARY KEY)",
+        "CREATE ROLE `it's`, nested, own",
+        "CREATE USER clerk",
+        "GRANT SELECT ON `d%`.* TO clerk",
+        "GRANT INSERT ON d.* TO nested",
+        "GRANT nested TO `it's`",
+        "GRANT `it's` TO clerk",
+        "GRANT nested TO own",
+        "SET DEFAULT ROLE `it's` FOR clerk",
+        "CREATE DEFINER = nested VIEW d.v AS SELECT 1",
+        f"CREATE TABLE {state} (name VARCHAR(64) PRIMARY KEY, value LONGTEXT NOT NULL)",
+        f"""INSERT INTO {state} VALUES ('phase', 'following'), ('accounts', '["it''s", "nested"]')""",
+    ):
+        pair.sql(1, statement)
+    assert refusal(pair, 1, 2) == ""
+    pair.sql(1, f"UPDATE {state} SET value = 'detached' WHERE name = 'phase'")
+    message = refusal(pair, 1, 2)
+    assert "with an account as DEFINER: view `d`.`v`." in message
+
+    pair.sql(1, message.partition("as your own: ")[2].partition(";")[0])
+    assert refusal(pair, 1, 2) == ""
+    for statement in re.findall(r"(?m)^  (.*);$", message):
+        pair.sql(1, statement)
+    assert pair.sql(2, "SHOW GRANTS FOR own")[1:] == (("GRANT INSERT ON `d`.* TO `own`",),)
+    assert {line for (line,) in pair.sql(2, "SHOW GRANTS FOR clerk")[1:]} == {
+        "GRANT SELECT ON `d%`.* TO `clerk`@`%`",
+        "GRANT SELECT, INSERT ON `d`.* TO `clerk`@`%`",
+    }
+    assert pair.sql(2, "SELECT User FROM mysql.user WHERE Host = '' AND User <> 'PUBLIC'") == (("own",),)
+    for statement in ("DROP ROLE own", "DROP USER clerk", f"DROP TABLE {state}"):
+        pair.sql(1, statement)

@@ -14,6 +14,18 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 ALL = (1, 2, 3)
 READ_ONLY = 1290
+ROLES = "SELECT User FROM mysql.user WHERE is_role = 'Y' AND User <> 'PUBLIC'"
+AS_DEFINER = "SELECT who, shop.{0}() FROM shop.{0}"
+
+
+def defined_by(role: str, name: str) -> list[str]:
+    create = f"CREATE DEFINER = {role}"
+    return [
+        f"{create} VIEW shop.{name} AS SELECT CURRENT_USER() AS who FROM shop.counter",
+        f"{create} FUNCTION shop.{name}() RETURNS TEXT DETERMINISTIC RETURN CURRENT_USER()",
+        f"{create} TRIGGER shop.{name} BEFORE INSERT ON shop.orders FOR EACH ROW SET NEW.id = NEW.id",
+        f"{create} EVENT shop.{name} ON SCHEDULE EVERY 1 DAY STARTS '2036-01-01' DO DO 1",
+    ]
 
 
 @pytest.fixture(scope="module")
@@ -32,6 +44,9 @@ def source(target: Followers) -> Iterator[Source]:
             " DO INSERT INTO shop.ticks (origin) VALUES (@@global.server_id)",
             "GRANT ALL ON shop.* TO root@localhost",
             "CREATE DATABASE other",
+            "CREATE ROLE owners",
+            "GRANT ALL ON shop.* TO owners",
+            *defined_by("owners", "copied"),
         )
         yield made
 
@@ -63,6 +78,7 @@ def test_members_serve_reads_and_refuse_writes_even_of_root(target: Followers, n
     )
     with application.connect(20) as server:
         assert server.value("SELECT COUNT(*) FROM shop.orders") > 0
+        assert server.rows(AS_DEFINER.format("copied")) == [("owners@%", "owners@%")]
         with pytest.raises(SqlError) as refusal:
             server.rows("INSERT INTO shop.orders VALUES ('local')")
     assert refusal.value.code == READ_ONLY
@@ -103,28 +119,33 @@ def test_other_databases_and_accounts_do_not_stop_it(target: Followers, source: 
 
 def test_it_needs_no_remote_root_once_it_has_its_own_account(target: Followers, source: Source) -> None:
     members = target.members
-
-    def await_role(user: str, role: str) -> None:
-        eventually(f"{role} for {user}", lambda: role in members.root_client(1, f"SHOW GRANTS FOR {user}"))
-
-    await_role("app", "readers")
-    await_role("root", "readers")
-    members.root_client(1, "DROP USER galera_swarm_agent")  # as on a stack of 0.4.0, whose roles are root's
+    members.root_client(1, "DROP USER galera_swarm_agent")  # as on a stack of 0.4.0
     target.start(source.login, *ALL, databases=["shop"])
     eventually("the agents' complaint", lambda: "refuses the account galera_swarm_agent" in target.logs())
     account = f"galera_swarm_agent IDENTIFIED BY PASSWORD '{password_hash(members.password)}'"
     members.root_client(1, f"GRANT ALL ON *.* TO {account} WITH GRANT OPTION")
-    await_role("galera_swarm_agent", "readers")
     members.root_client(1, "RENAME USER root TO aside")
     try:
+        source.sql("CREATE USER late", "GRANT SELECT ON shop.* TO readers", "GRANT readers TO late")
         target.start(source.login, *ALL, databases=["shop"])
-        source.sql("CREATE USER late", "CREATE ROLE editors", "GRANT readers TO late", "GRANT editors TO app")
-        await_role("app", "editors")
-        await_role("late", "readers")
+        granted = "SELECT Select_priv FROM mysql.db WHERE User = 'late'"
+        eventually("the account is copied", lambda: members.root_client(1, granted) == "Y")
         equal(target)
     finally:
         members.root_client(1, "RENAME USER aside TO root")
-    await_role("root", "editors")
+
+
+def test_objects_of_a_role_are_copied_and_followed_without_the_role(
+    target: Followers, source: Source
+) -> None:
+    source.sql("GRANT ALL ON shop.* TO readers", *defined_by("readers", "followed"))
+    equal(target)
+    granted = "SELECT User FROM mysql.db WHERE User IN ('readers', 'late') AND Execute_priv = 'Y'"
+    eventually("the role's new privileges arrive", lambda: len(target.members.sql(1, granted)) == 2)
+    for n in ALL:
+        assert target.members.sql(n, ROLES) == ()
+        with Shop.at(target.members.address(n)).connect(20) as application:
+            assert application.rows(AS_DEFINER.format("followed")) == [("readers@%", "readers@%")]
 
 
 def test_another_member_resumes_exactly_after_a_crash(target: Followers, source: Source) -> None:

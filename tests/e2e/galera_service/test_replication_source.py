@@ -30,6 +30,7 @@ IMAGE = "mariadb:11.8"
 OPTIONS = "[mysqld]\nserver_id=1000\nwsrep_gtid_domain_id=1000\ngtid_domain_id=1001\nskip_slave_start\n"
 OLD, NEW, MYSQL = KINDS
 ODD = "`o'dd``@`@'10.%'"
+ROLES = "SELECT User FROM mysql.user WHERE is_role = 'Y' AND User <> 'PUBLIC'"
 Sources = dict[str, Source]
 
 
@@ -124,7 +125,8 @@ def test_all_problems_of_a_source_are_reported_at_once(pair: Members) -> None:
             "CHANGE MASTER TO MASTER_HOST = '127.0.0.1'",
             "REVOKE RELOAD, REPLICATION SLAVE, SUPER ON *.* FROM migrate",
             "CREATE USER site@localhost",
-            "CREATE ROLE replicator",
+            "CREATE ROLE replicator, app",
+            "CREATE DEFINER = app PROCEDURE bad.of_role() DO 1",
             "GRANT REPLICATION SLAVE ON *.* TO replicator",
             "GRANT replicator TO migrate",
             "SET DEFAULT ROLE replicator FOR migrate",
@@ -154,6 +156,8 @@ def test_all_problems_of_a_source_are_reported_at_once(pair: Members) -> None:
         "definer gone@localhost": True,
         "lacks TRIGGER or EVENT": True,
         "fire them: bad.fires.": True,
+        "instead of the role of that name: bad.of_role.": False,
+        "SET ROLE fails on the cluster: app, replicator.": True,
     }.items():
         assert [finding.is_warning for finding in findings if part in finding.text] == [is_warning], (
             part,
@@ -206,7 +210,7 @@ MARIADB_ROLE_GRANTS = ("GRANT writer TO reader", "SET DEFAULT ROLE reader FOR ap
     [
         (OLD, "BY", MARIADB_ROLE_GRANTS),
         (NEW, "BY", MARIADB_ROLE_GRANTS),
-        (MYSQL, "WITH mysql_native_password BY", ("GRANT writer TO app", "SET DEFAULT ROLE ALL TO app")),
+        (MYSQL, "WITH mysql_native_password BY", ("GRANT writer TO reader", "SET DEFAULT ROLE ALL TO app")),
     ],
     ids=KINDS,
 )
@@ -236,7 +240,10 @@ def test_accounts_follow_the_source(
         pair.sql(1, statement)
 
     first = sync(source, pair, (), "shop")
-    assert {"app@%", "admin@%", "o'dd`@@10.%", "reader", "writer"} <= set(first.copied)
+    assert {"app@%", "admin@%", "o'dd`@@10.%", "reader@%", "writer@%"} <= set(first.copied)
+    assert pair.sql(1, ROLES) == ()
+    with pytest.raises(SqlError, match="locked|denied"):
+        Login(hosts=[pair.address(1)], user="reader", password="").connect(20)
     assert first.skipped.keys() - {"root@localhost"} == {"root@%", "migrate@%", "declared@%", "taken@%"}
     with session(pair, 2, "app", "first") as app:
         app.rows("INSERT INTO shop.t VALUES (1, 1)")
@@ -269,6 +276,37 @@ def test_accounts_follow_the_source(
     assert sync(source, pair, second.copied).copied == []
     for statement in ("DROP USER taken", "DROP DATABASE shop"):
         pair.sql(1, statement)
+
+
+def test_roles_that_were_copied_earlier_are_dropped_once_nothing_needs_them(
+    pair: Members, sources: Sources
+) -> None:
+    statements = (
+        "CREATE ROLE staff",
+        "GRANT SELECT ON books.* TO staff",
+        "CREATE USER clerk",
+        "GRANT staff TO clerk",
+        "SET DEFAULT ROLE staff FOR clerk",
+    )
+    sources[OLD].sql(*statements)
+    objects = [
+        f"CREATE DEFINER = staff {rest}" for rest in ("VIEW books.v AS SELECT 1", "PROCEDURE books.p() DO 1")
+    ]
+    own = ("CREATE USER guest", "GRANT staff TO guest", "CREATE DATABASE books")
+    for statement in (*statements, *own, *objects):
+        pair.sql(1, statement)
+    accounts = sync(sources[OLD], pair, ["clerk@%", "staff"])
+    assert "for guest@%, view books.v, routine books.p;" in accounts.skipped["staff"]
+    assert pair.sql(1, ROLES) == (("staff",),)
+
+    for statement in ("DROP USER guest", "DROP DATABASE books"):
+        pair.sql(1, statement)
+    accounts = sync(sources[OLD], pair, accounts.copied)
+    assert (accounts.copied, pair.sql(1, ROLES)) == (["clerk@%", "staff@%"], ())
+    assert "GRANT SELECT ON `books`.* TO `clerk`" in grants_of(pair, "clerk")
+    assert "staff" not in grants_of(pair, "clerk")
+    sources[OLD].sql("DROP USER clerk", "DROP ROLE staff")
+    assert sync(sources[OLD], pair, accounts.copied).copied == []
 
 
 def test_a_privileged_account_is_demoted_while_the_cluster_is_read_only(

@@ -5,23 +5,22 @@ compares the accounts periodically instead. An account is named `user@host`, and
 names the replicated databases, or is empty for all.
 
 An `Account` has `credentials` (with the `methods` of login, each a plugin and a hash), `privileges`, and
-`roles` as pairs of name and ADMIN OPTION. A `Listing` has a server's `accounts`, and why some are `refused`.
+`roles`. A `Listing` has a server's `accounts`, and why some are `refused`.
 """
 
-from collections.abc import Callable, Collection, Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
 
-from galera_swarm.services.agent_common.login import AGENT_USER
 from galera_swarm.services.agent_common.quoting import identifier
 
 from .accounts_model import DEMOTED, READ_ONLY_ADMIN, Account, changes, created, creation, is_host_name
 from .accounts_reading import Listing, known_privileges, read_mariadb, read_mysql
+from .accounts_roles import DEFINED_BY_ROLES, without_roles
 from .errors import SqlError
 from .grants import Grant, Target
-from .server import Login, Server, is_stack
-from .state import READ_ONLY, is_writable, read_pairs
+from .server import Server, is_stack
+from .state import READ_ONLY, read_pairs
 
 #: Authentication plugins whose hashes work on any server, with the library of each that is not built in.
 _PLUGINS = {
@@ -67,55 +66,54 @@ def sync_accounts(
             skipped[name] = failure
         return not failure
 
-    kept = []
-    for name in sorted(present.accounts.keys() & ours - managed.keys() - set(declared)):
-        gone = present.accounts[name]
-        if not run(name, [f"DROP {'USER' if gone.host else 'ROLE'} {gone.quoted}"]):
-            kept.append(name)
+    gone = sorted(present.accounts.keys() & ours - managed.keys() - set(declared))
+    roles = [name for name in gone if not present.accounts[name].host]
+    kept = [
+        name
+        for name in gone
+        if name not in roles and not run(name, [f"DROP USER {present.accounts[name].quoted}"])
+    ]
     _install_plugins(member, managed.values())
     for name in sorted(managed.keys() - present.accounts.keys()):
         if run(name, [creation(managed[name], member.literal)]):
             present.accounts[name] = created(managed[name])
     names = sorted(managed.keys() & present.accounts.keys())
     is_read_only = read_pairs(member, READ_ONLY) is not None
-    grantable = member.rows(
-        "SELECT role_name FROM information_schema.applicable_roles WHERE is_grantable = 'YES'"
-    )
     for name in names:
-        old, new = (_with_roles(accounts[name], names) for accounts in (present.accounts, managed))
+        old, new = present.accounts[name], managed[name]
         old, new = as_demoted(old, new, present.demoted.get(name), is_read_only=is_read_only)
-        if barred := [role for role, _ in old.roles ^ new.roles if (role,) not in grantable]:
-            skipped[name] = f"the agent lacks the ADMIN OPTION for the role {min(barred)}"
-            new = replace(new, roles=old.roles, default_role=old.default_role)
         run(name, changes(old, new, member.literal))
+    settled = {*names, *gone} - skipped.keys()
+    if needing := _needing(member, roles, present.accounts, settled):
+        reason = f"the cluster keeps its earlier copy of the roles for {', '.join(needing)}"
+        skipped |= dict.fromkeys(roles, f"{reason}; see docs/reference/replication-sources.md#roles")
+    kept += [role for role in roles if needing or not run(role, _dropping(member, role))]
     return Accounts(sorted(names + kept), dict(sorted(skipped.items())))
 
 
-def share_roles(member: Server, login: Login, copied: Collection[str]) -> None:
-    """Lets both root and the agents' account grant the copied roles, as at first only their creator may."""
-    for grantor, grantee in (("root", AGENT_USER), (AGENT_USER, "root")):
-        held = "SELECT Role FROM mysql.roles_mapping WHERE User = %s AND Host = '%%' AND Admin_option = 'Y'"
-        exists = "EXISTS (SELECT 1 FROM mysql.global_priv WHERE User = %s AND Host = '%%')"
-        found = member.rows(f"{held} AND {exists} EXCEPT {held}", grantor, grantee, grantee)
-        if roles := [role for (role,) in found if role in copied]:
-            with suppress(SqlError), _writing_session(member, replace(login, user=grantor)) as session:
-                # A GRANT that only this member refuses would get it voted out.
-                for role in roles if session.value("SELECT CURRENT_USER()") == f"{grantor}@%" else ():
-                    session.rows(f"GRANT {identifier(role)} TO {grantee}@'%' WITH ADMIN OPTION")
+def _needing(
+    member: Server, roles: Collection[str], present: Mapping[str, Account], settled: Collection[str]
+) -> list[str]:
+    """Return the accounts and objects that would break without the roles, which an earlier release copied.
 
-
-def _writing_session(member: Server, login: Login) -> Server:
-    """Open a session that can write, even on a read-only member.
-
-    Root has created roles only up to 0.4.0. A session keeps the privileges that it had at its login.
+    settled: the accounts that have all their privileges directly. Root got each role only to pass it on.
     """
-    if login.user == AGENT_USER or is_writable(member):
-        return login.connect(20)
-    member.rows("GRANT READ_ONLY ADMIN ON *.* TO root@'%'")
-    try:
-        return login.connect(20)
-    finally:
-        member.rows("REVOKE READ_ONLY ADMIN ON *.* FROM root@'%'")
+    if not roles:
+        return []
+    holders = [
+        name
+        for name, account in present.items()
+        if account.roles.intersection(roles) and name not in settled and account.user != "root"
+    ]
+    defined = member.rows(DEFINED_BY_ROLES)
+    return holders + [f"{kind} {database}.{name}" for kind, database, name, role in defined if role in roles]
+
+
+def _dropping(member: Server, role: str) -> Iterator[str]:
+    """Yield the statements that drop a role. DROP ROLE alone leaves it as its users' default."""
+    for user, host in member.rows("SELECT User, Host FROM mysql.user WHERE BINARY default_role = %s", role):
+        yield f"SET DEFAULT ROLE NONE FOR {identifier(user)}@{identifier(host)}"
+    yield f"DROP ROLE {identifier(role)}"
 
 
 def copyable(
@@ -140,7 +138,7 @@ def select(
 ) -> tuple[dict[str, Account], dict[str, str]]:
     """Decides which accounts are copied. own: the replication account."""
     desired, skipped = {}, {}
-    for name, account in listing.accounts.items():
+    for name, account in without_roles(listing.accounts, listing.refused).items():
         methods = tuple(method for method in account.credentials.methods if has_plugin(method[0]))
         if account.user == "root":
             skipped[name] = "the cluster has its own root account"
@@ -152,7 +150,7 @@ def select(
             skipped[name] = listing.refused[name]
         elif is_host_name(account.host):
             skipped[name] = "members do not resolve host names"
-        elif account.host and not methods:
+        elif not methods:
             plugins = " or ".join(plugin for plugin, _ in account.credentials.methods)
             skipped[name] = f"the cluster cannot authenticate it with {plugins}"
         else:
@@ -173,9 +171,7 @@ def divide(
     foreign = [
         name
         for name, account in desired.items()
-        if name in present
-        and name not in ours
-        and _with_roles(present[name], desired) != _with_roles(account, desired)
+        if name in present and name not in ours and replace(present[name], roles=frozenset()) != account
     ]
     return {name: account for name, account in desired.items() if name not in foreign}, foreign
 
@@ -194,13 +190,6 @@ def as_demoted(
     if had and not has and held is not None:
         return replace(old, privileges=old.privileges - {READ_ONLY_ADMIN} | held), new
     return old, new
-
-
-def _with_roles(account: Account, managed: Collection[str]) -> Account:
-    """Return the account without the roles that are not copied."""
-    roles = frozenset(role for role in account.roles if role[0] in managed)
-    is_held = any(role == account.default_role for role, _ in roles)
-    return replace(account, roles=roles, default_role=account.default_role if is_held else "")
 
 
 def _grantable(account: Account, present: Account | None, is_there: Callable[[Grant], bool]) -> Account:

@@ -64,16 +64,19 @@ class Credentials:
     is_expired: bool = False
 
 
+#: Of the account that stands in for a role (accounts_roles.py). No password is known to have this hash.
+STAND_IN = Credentials(methods=(("mysql_native_password", "*" + "0" * 40),), is_locked=True)
+
+
 @dataclass(frozen=True, kw_only=True)
 class Account:
-    """A user, or a role if it has no host. roles: each with whether it is held WITH ADMIN OPTION."""
+    """A user, or a role if it has no host. roles: the names of those that it holds directly."""
 
     user: str
     host: str = ""
     credentials: Credentials = Credentials()
     privileges: frozenset[Grant] = frozenset()
-    roles: frozenset[tuple[str, bool]] = frozenset()
-    default_role: str = ""
+    roles: frozenset[str] = frozenset()
 
     @property
     def name(self) -> str:
@@ -126,8 +129,6 @@ def translated(grants: Collection[Grant], known: Collection[str], *, split_super
 
 def creation(account: Account, literal: Callable[[object], str]) -> str:
     """Return the statement that creates the account without privileges."""
-    if not account.host:
-        return f"CREATE ROLE {account.quoted}"
     return f"CREATE USER {account.quoted} {_clauses(account.credentials, literal)}"
 
 
@@ -152,12 +153,6 @@ def changes(old: Account, new: Account, literal: Callable[[object], str]) -> Ite
     granted = {grant for grant in new.privileges if grant not in old.privileges or grant.target in touched}
     for target, privileges in _by_target(granted):
         yield f"GRANT {privileges} ON {target} TO {who}"
-    for role, _ in sorted(old.roles - new.roles):
-        yield f"REVOKE {identifier(role)} FROM {who}"
-    for role, is_admin in sorted(new.roles - old.roles):
-        yield f"GRANT {identifier(role)} TO {who}{' WITH ADMIN OPTION' if is_admin else ''}"
-    if old.default_role != new.default_role:
-        yield f"SET DEFAULT ROLE {identifier(new.default_role) if new.default_role else 'NONE'} FOR {who}"
 
 
 def _by_target(grants: Collection[Grant]) -> Iterator[tuple[Target, str]]:

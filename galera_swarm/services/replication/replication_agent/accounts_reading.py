@@ -16,6 +16,7 @@ from .accounts_model import (
     DEMOTED,
     LIMITS,
     READ_ONLY_ADMIN,
+    STAND_IN,
     Account,
     Credentials,
     mariadb_host,
@@ -70,9 +71,7 @@ def read_mariadb(server: Server, known: Collection[str], *, split_super: bool = 
         server, lambda name: "@".join(map(identifier, filter(None, name)))
     ):
         privileges = translated(grants.privileges, known, split_super=split_super)
-        if not host:  # a role; a read-only cluster revokes this privilege only from users
-            privileges -= {READ_ONLY_ADMIN}
-        elif DEMOTED in privileges or (WRITER_ROLE, "") in grants.roles:
+        if DEMOTED in privileges or (WRITER_ROLE, "") in grants.roles:
             # Up to 0.5.0, WRITER_ROLE was the mark. A demotion is no difference from the source.
             found.demoted[shown((user, host))] = privileges & {READ_ONLY_ADMIN, DEMOTED}
             privileges = privileges - {DEMOTED} | {READ_ONLY_ADMIN}
@@ -81,46 +80,35 @@ def read_mariadb(server: Server, known: Collection[str], *, split_super: bool = 
             host=host,
             credentials=_credentials(row | details.get((user, host), {}), row) if host else Credentials(),
             privileges=privileges,
-            roles=frozenset((role, is_admin) for (role, _), is_admin in grants.roles.items()),
-            default_role=row.get("default_role") or "",
+            roles=frozenset(map(shown, grants.roles)),
         )
     return found
 
 
 def read_mysql(server: Server, known: Collection[str]) -> Listing:
-    """Return all accounts but the system's. An account that is granted to others also becomes a role."""
-    users = list(_users(server, lambda name: "@".join(map(identifier, name))))
+    """Return all accounts but the system's. Any account can be a role, and one without a login is no more."""
     mandatory = _mandatory_roles(server.variables.get("mandatory_roles", ""))
-    granted = {role for _, _, grants in users for role in grants.roles} | mandatory
-    defaults: dict[Name, set[Name]] = {}
-    if server.version >= (8,):
-        columns = "USER, HOST, DEFAULT_ROLE_USER, DEFAULT_ROLE_HOST"
-        for user, host, role, role_host in server.rows(f"SELECT {columns} FROM mysql.default_roles"):
-            defaults.setdefault((_text(user), _text(host)), set()).add((_text(role), _text(role_host)))
     found = Listing()
-    for name, row, grants in users:
-        role = _mysql_role(name, row, grants, known, server.variables.get("partial_revokes") == "ON")
+    for (user, host), row, grants in _users(server, lambda name: "@".join(map(identifier, name))):
         credentials = _credentials(row, row)
-        is_user = not (credentials.is_locked and credentials.is_expired and not row["authentication_string"])
-        made = [role] if name in granted or not is_user else []
-        if is_user:
-            held = {**dict.fromkeys(mandatory - {name}, False), **grants.roles}
-            active = held.keys() & defaults.get(name, ())
-            if server.variables.get("activate_all_roles_on_login") == "ON":
-                active = set(held)
-            user = replace(role, user=name[0], host=mariadb_host(name[1]), credentials=credentials)
-            made += _with_roles(user, held, active)
-        for account in made:
-            found.accounts[account.name] = account
-            if grants.revoked:
-                found.refused[account.name] = "it has partial revokes, which MariaDB lacks"
-            elif "multi_factor_authentication" in (row.get("User_attributes") or ""):
-                found.refused[account.name] = "it uses multifactor authentication, which MariaDB lacks"
+        is_role = credentials.is_locked and credentials.is_expired and not row["authentication_string"]
+        account = Account(
+            user=user,
+            host=mariadb_host(host),
+            credentials=STAND_IN if is_role else credentials,
+            privileges=_mysql_privileges(row, grants, known, server.variables.get("partial_revokes") == "ON"),
+            roles=frozenset(shown((role, mariadb_host(at))) for role, at in {*grants.roles, *mandatory}),
+        )
+        found.accounts[account.name] = account
+        if grants.revoked:
+            found.refused[account.name] = "it has partial revokes, which MariaDB lacks"
+        elif "multi_factor_authentication" in (row.get("User_attributes") or ""):
+            found.refused[account.name] = "it uses multifactor authentication, which MariaDB lacks"
     return found
 
 
-def _mysql_role(name: Name, row: Row, grants: Grants, known: Collection[str], is_literal: bool) -> Account:
-    """Return a MySQL account's privileges as a role.
+def _mysql_privileges(row: Row, grants: Grants, known: Collection[str], is_literal: bool) -> frozenset[Grant]:
+    """Return a MySQL account's own privileges.
 
     `is_literal` is set with partial_revokes, where MySQL has no wildcards in database names.
     """
@@ -131,32 +119,12 @@ def _mysql_role(name: Name, row: Row, grants: Grants, known: Collection[str], is
         privileges = frozenset(
             privilege if privilege.target.name else _without_wildcards(privilege) for privilege in privileges
         )
-    roles = frozenset((_role_name(role), is_admin) for role, is_admin in grants.roles.items())
-    return Account(user=_role_name(name), privileges=privileges, roles=roles)
-
-
-def _with_roles(user: Account, held: dict[Name, bool], active: Collection[Name]) -> list[Account]:
-    """Return a user with its roles.
-
-    MariaDB has one default role, so several are gathered in a further role.
-    """
-    roles = frozenset((_role_name(role), is_admin) for role, is_admin in held.items())
-    names = sorted(map(_role_name, active))
-    if len(names) < 2:
-        return [replace(user, roles=roles, default_role="".join(names))]
-    gathered = Account(
-        user=f"{user.user}_{user.host}_defaults", roles=frozenset((name, False) for name in names)
-    )
-    return [gathered, replace(user, roles=roles | {(gathered.user, False)}, default_role=gathered.user)]
+    return privileges
 
 
 def _without_wildcards(grant: Grant) -> Grant:
     database = grant.target.database.replace("_", r"\_").replace("%", r"\%")
     return replace(grant, target=replace(grant.target, database=database))
-
-
-def _role_name(name: Name) -> str:
-    return name[0] if name[1] == "%" else "_".join(name)
 
 
 def _mandatory_roles(text: str) -> set[Name]:

@@ -5,7 +5,7 @@ errors and warnings. `wanted` names the databases to replicate, or is empty for 
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Any
@@ -13,7 +13,9 @@ from typing import Any
 from galera_swarm.services.agent_common.quoting import identifier
 
 from .accounts import copyable
+from .accounts_model import STAND_IN, Account
 from .accounts_reading import known_privileges, read_mariadb
+from .accounts_roles import IS_ROLE, ROLE
 from .catalog import Name
 from .checks_facts import TYPES, UNREADABLE, Cluster, readable
 from .checks_statements import Shape
@@ -29,6 +31,7 @@ _BY_TRANSACTION = (
     " AND generation_expression = 'ROW END' AND data_type = 'bigint'"
 )
 _WITH_DEFINERS = {"views": "table", "routines": "routine", "triggers": "trigger", "events": "event"}
+_ROLES = "SELECT CONCAT(User, '@%') FROM mysql.user WHERE Host = ''"
 _NEED_COLUMNS = ("no primary key", "transaction history")
 _FULLTEXT = "index_type = 'FULLTEXT'"
 #: Views of information_schema, and the condition that finds each feature.
@@ -62,6 +65,8 @@ class Schema:
     types, collations, functions: only those that the cluster lacks. features: see checks_schema.FEATURES.
     outside: by the database that they refer to, which is not replicated.
     definers: by an account that the cluster will lack.
+    displaced: by a definer that is a role, and whose stand-in's name belongs to another account.
+    roles: the source's, by the names of their stand-ins (accounts_roles.py).
     unprivileged: triggers and events, by a definer that exists on the cluster but may not run them.
     bound_accounts: copied users that may connect only from certain addresses.
     shapes: the tables, by their names in the other fields.
@@ -74,6 +79,8 @@ class Schema:
     features: Uses = field(default_factory=dict)
     outside: Uses = field(default_factory=dict)
     definers: Uses = field(default_factory=dict)
+    displaced: Uses = field(default_factory=dict)
+    roles: list[str] = field(default_factory=list)
     unprivileged: Uses = field(default_factory=dict)
     bound_accounts: list[str] = field(default_factory=list)
     shapes: dict[str, Shape] = field(default_factory=dict)
@@ -90,8 +97,9 @@ def read_schema(source: Server, member: Server, wanted: Sequence[str], cluster: 
         reader = _Reader(source, databases, cluster, schema)
         reader.tables()
         reader.references()
-        reader.accounts(member, wanted)
-        reader.unprivileged_definers(member)
+        present = read_mariadb(member, known_privileges(member)).accounts
+        reader.accounts(member, wanted, present)
+        reader.unprivileged_definers(present)
         if source.is_mysql and source.version >= (8,):
             reader.mysql_features()
         reader.shapes()
@@ -205,7 +213,7 @@ class _Reader:
                 if f"{identifier(other)}.`" in (query or ""):
                     _add(self.schema.outside, other, f"{database}.{view}")
 
-    def accounts(self, member: Server, wanted: Sequence[str]) -> None:
+    def accounts(self, member: Server, wanted: Sequence[str], present: Mapping[str, Account]) -> None:
         """Record the copied accounts that are bound to a host, and the definers that are not copied."""
         try:
             copied = copyable(self.source, member, wanted)[0]
@@ -213,22 +221,32 @@ class _Reader:
             if exc.code not in UNREADABLE:
                 raise
             return
-        present = member.rows("SELECT CONCAT(User, '@', Host) FROM mysql.global_priv")
-        accounts = {*copied, *(str(name).removesuffix("@") for (name,) in present)}
+        every = member.rows("SELECT CONCAT(User, '@', Host) FROM mysql.global_priv")
+        accounts = {*copied, *(str(name) for (name,) in every)}
+        roles = [name for name, account in copied.items() if account.credentials == STAND_IN]
+        # A MariaDB source may be a stack, which has stand-ins of its own.
+        real = roles if self.source.is_mysql else [name for (name,) in self.source.rows(_ROLES)]
+        self.schema.roles.extend({*roles} & {*real})
         self.schema.bound_accounts.extend(
-            name for name, account in copied.items() if account.host and f"{account.user}@%" not in accounts
+            name
+            for name, account in copied.items()
+            if name not in roles and f"{account.user}@%" not in accounts
         )
+        stand_ins = {name for name in roles if present.get(name, copied[name]).credentials == STAND_IN}
         for view, prefix in _WITH_DEFINERS.items():
-            for database, name, definer in self.rows(view, f"{prefix}_schema", f"{prefix}_name, definer"):
-                if definer.removesuffix("@") not in accounts:
-                    _add(self.schema.definers, definer, f"{database}.{name}")
+            columns = f"{prefix}_name, IF({IS_ROLE}, CONCAT({ROLE}, '@'), definer)"
+            for database, name, definer in self.rows(view, f"{prefix}_schema", columns):
+                if definer in accounts or f"{definer}%" in stand_ins:
+                    continue
+                is_displaced = definer.endswith("@") and f"{definer}%" in accounts
+                uses = self.schema.displaced if is_displaced else self.schema.definers
+                _add(uses, definer.removesuffix("@"), f"{database}.{name}")
 
-    def unprivileged_definers(self, member: Server) -> None:
+    def unprivileged_definers(self, present: Mapping[str, Account]) -> None:
         """Record the triggers and events whose definer lacks the privilege for them.
 
         A declared user keeps its declared privileges. The usual list has neither TRIGGER nor EVENT.
         """
-        present = read_mariadb(member, known_privileges(member)).accounts
         for kind in ("trigger", "event"):
             for database, name, definer in self.rows(f"{kind}s", f"{kind}_schema", f"{kind}_name, definer"):
                 if definer in present and not any(

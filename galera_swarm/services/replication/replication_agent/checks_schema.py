@@ -82,6 +82,21 @@ def schema_findings(schema: Schema, *, is_stack: bool = False) -> Iterator[Findi
             f"Foreign keys or views refer to the database {listed([database])}, which is not replicated:"
             f" {listed(names)}. Add it to database.replicateFrom.databases, or drop these on the source."
         )
+    yield from _account_findings(schema)
+
+
+def _account_findings(schema: Schema) -> Iterator[Finding]:
+    for role, names in sorted(schema.displaced.items()):
+        yield Finding(
+            f"The cluster has no roles, so these would run as the account {listed([role])}@% instead of the"
+            f" role of that name: {listed(names)}. Give them another DEFINER, or rename the account."
+        )
+    if schema.roles:
+        yield Finding(
+            "Accounts get the privileges of these roles directly, and SET ROLE fails on the cluster:"
+            f" {listed(name.removesuffix('@%') for name in schema.roles)}. Remove it from your applications.",
+            is_warning=True,
+        )
     for definer, names in sorted(schema.definers.items()):
         yield Finding(
             f"The definer {listed([definer])} is not copied, so these will fail on the cluster:"

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from galera_swarm.services.agent_common.quoting import identifier
 
+from .accounts_roles import IS_ROLE, ROLE
 from .catalog import Catalog, Item, Name, rows_of
 from .frozen import ENGINES
 from .server import Server
@@ -55,6 +56,8 @@ class _View:
 _OF_TABLE = {"database": "table_schema", "kind": "'TABLE'", "name": "table_name"}
 _OF_CONSTRAINT = _OF_TABLE | {"database": "constraint_schema", "part": "constraint_name"}
 _RULES = "REPLACE(update_rule, 'NO ACTION', 'RESTRICT'), REPLACE(delete_rule, 'NO ACTION', 'RESTRICT')"
+#: A definer that is a role has no host, and is `role@%` on the cluster (accounts_roles.py).
+_DEFINER = f"IF({IS_ROLE}, CONCAT({ROLE}, '@%%'), definer)"
 _VIEWS = (
     _View("schemata", "schema_name", "'DATABASE'", "''", "default_collation_name"),
     _View(
@@ -105,7 +108,7 @@ _VIEWS = (
         "table_schema",
         "'VIEW'",
         "table_name",
-        "definer, security_type, check_option",
+        f"{_DEFINER}, security_type, check_option",
         "view_definition",
     ),
     _View(
@@ -113,7 +116,7 @@ _VIEWS = (
         "routine_schema",
         "routine_type",
         "routine_name",
-        "definer, security_type, is_deterministic",
+        f"{_DEFINER}, security_type, is_deterministic",
         "routine_definition, dtd_identifier, sql_mode",
     ),
     _View(
@@ -128,7 +131,7 @@ _VIEWS = (
         "trigger_schema",
         "'TRIGGER'",
         "trigger_name",
-        "definer, event_object_table, action_timing, event_manipulation, action_order",
+        f"{_DEFINER}, event_object_table, action_timing, event_manipulation, action_order",
         "action_statement, sql_mode",
     ),
     _View(
@@ -136,7 +139,7 @@ _VIEWS = (
         "event_schema",
         "'EVENT'",
         "event_name",
-        "definer, interval_value, interval_field",
+        f"{_DEFINER}, interval_value, interval_field",
         "event_definition, sql_mode",
     ),
 )

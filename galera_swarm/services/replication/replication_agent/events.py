@@ -31,7 +31,7 @@ def restore_events(member: Server, events: Events, databases: Sequence[str]) -> 
         wanted = "ENABLE" if [database, name] in events["enabled"] else "DISABLE"
         if database not in databases or status == f"{wanted}D":
             continue
-        user, _, host = definer.rpartition("@")
+        user, _, host = definer.rpartition("@") if "@" in definer else (definer, "", "")
         account = identifier(user) + (f"@{identifier(host)}" if host else "")
         member.rows(
             "SET @s = %s",

@@ -13,7 +13,7 @@ from dataclasses import asdict
 
 from galera_swarm.services.agent_common.waiting import wait_for
 
-from .accounts import share_roles, sync_accounts
+from .accounts import sync_accounts
 from .config import Config
 from .continuity import require_continuity, require_same_log
 from .errors import ReplicationError, SqlError, StopError
@@ -40,11 +40,9 @@ def mirror_source(config: Config, source: Server, member: Server, state: State) 
     if not state.stored.get("history"):
         state.set(history=history_of(source))
     databases = user_databases(source, config.databases)
-    share_roles(member, config.member, state.stored.get("accounts", []))
     accounts = sync_accounts(
         source, member, config.databases, ours=state.stored.get("accounts", []), declared=config.declared
     )
-    share_roles(member, config.member, accounts.copied)
     state.set(
         databases=databases,
         events=read_events(source, databases),

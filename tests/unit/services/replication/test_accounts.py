@@ -11,6 +11,7 @@ from galera_swarm.services.replication.replication_agent.accounts import as_demo
 from galera_swarm.services.replication.replication_agent.accounts_model import (
     DEMOTED,
     READ_ONLY_ADMIN,
+    STAND_IN,
     Account,
     Credentials,
     changes,
@@ -18,6 +19,7 @@ from galera_swarm.services.replication.replication_agent.accounts_model import (
     translated,
 )
 from galera_swarm.services.replication.replication_agent.accounts_reading import Listing, is_system
+from galera_swarm.services.replication.replication_agent.accounts_roles import merged
 from galera_swarm.services.replication.replication_agent.errors import ReplicationError
 from galera_swarm.services.replication.replication_agent.grants import (
     GLOBAL,
@@ -156,6 +158,47 @@ def test_only_privileges_on_wanted_databases_are_copied() -> None:
     kept = [Grant(target, "SELECT") for target in (GLOBAL, TABLE, Target("sh%"))]
     others = [Grant(target, "SELECT") for target in (Target("mysql"), Target(r"sho\_"), Target("sh%", "t"))]
     assert selected(granted(*kept, *others), "shop")[0] == {"app@%": granted(*kept)}
+
+
+def holding(name: str, privilege: str, *roles: str) -> Account:
+    user, _, host = name.partition("@")
+    privileges = frozenset({Grant(TABLE, privilege)})
+    return replace(APP, user=user, host=host, privileges=privileges, roles=frozenset(roles))
+
+
+def test_roles_become_direct_privileges_and_locked_accounts() -> None:
+    accounts = [
+        holding("app@%", "SELECT", "outer", "partial", "absent"),
+        holding("outer", "INSERT", "inner"),
+        holding("inner", "UPDATE", "outer"),
+        holding("partial", "DROP"),
+        holding("app", "ALTER"),
+    ]
+    listing = Listing({account.name: account for account in accounts}, refused={"partial": "it is odd"})
+    desired = select(listing, (), (), "", lambda _: True)[0]
+    assert desired["app@%"] == granted(*(Grant(TABLE, name) for name in ("SELECT", "INSERT", "UPDATE")))
+    assert desired["outer@%"].credentials == STAND_IN
+    assert {grant.privilege for grant in desired["outer@%"].privileges} == {"INSERT", "UPDATE"}
+    assert all(account.host and not account.roles for account in desired.values())
+
+
+@pytest.mark.parametrize(
+    ("own", "on", "inherited"),
+    [
+        ({"sh%": "SELECT"}, "shop", {"SELECT"}),
+        ({"my_shop": "SELECT"}, r"my\_shop", {"SELECT"}),
+        ({r"my\_shop": "SELECT"}, "my_shop", set()),
+        ({"sh_": "SELECT"}, "sh%", set()),
+        ({"%": "DROP", "sh%": "SELECT"}, "shop", {"SELECT"}),
+        ({"sh%": "DROP", "shop": "SELECT"}, "shop", {"SELECT"}),
+    ],
+)
+def test_a_roles_grant_hides_no_wider_grant_of_its_user(
+    own: dict[str, str], on: str, inherited: set[str]
+) -> None:
+    of_user = {Grant(Target(database), privilege) for database, privilege in own.items()}
+    found = merged([of_user, {Grant(Target(on), "INSERT")}])
+    assert {grant.privilege for grant in found if grant.target == Target(on)} == {"INSERT", *inherited}
 
 
 @pytest.mark.parametrize(
