@@ -128,7 +128,7 @@ def agent_config(
             "port": source.port,
             "user": source.user,
             "password": source.password.get_secret_value(),
-            "authority": source.authority or "",
+            "authority": source.trusted,
         },
         "databases": source.databases,
         "declared": declared,

@@ -103,7 +103,7 @@ def test_up_and_a_migration(site: Site, receivers: FakeReceivers) -> None:
     site.run("config", "set", "monitoring.alerts.webhook", stdin=receivers.keys["webhook"])
     with source_server("mariadb:11.8", PUBLIC_NETWORK) as source:
         source.sql("CREATE DATABASE shop", "CREATE TABLE shop.kept (id INT PRIMARY KEY) SELECT 7 AS id")
-        login = {"host": source.address, "user": "migrate", "password": PASSWORD}
+        login = {"host": source.address, "user": "migrate", "password": PASSWORD, "authority": "none"}
         site.run("config", "set", "database.replicateFrom", stdin=json.dumps(login))
         assert "3 of 3 members Synced" in site.run("up")
         site.rotate_habits(1)

@@ -62,9 +62,9 @@ def source(context: Context) -> Iterator[Problem]:
         elif not name or {",", "."} & set(name):
             text = "cannot be named in a replication filter; without this key all databases are replicated"
             yield Problem(key=f"{_KEY}.databases", value=show(name), text=text)
-    if given.authority is not None:
+    if given.trusted:
         try:
-            ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=given.authority)
+            ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=given.trusted)
         except (ssl.SSLError, ValueError, TypeError):
             yield Problem(
                 key=f"{_KEY}.authority", text="must be the text of a certificate in PEM, not a path"

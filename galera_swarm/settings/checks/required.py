@@ -24,6 +24,10 @@ _HINTS = {
     "database.replicateFrom.host": "the address at which the servers reach the source",
     "database.replicateFrom.user": "an account on the source (docs/reference/replication-sources.md)",
     "database.replicateFrom.password": "set it with `galera-swarm config set KEY --secret`",
+    "database.replicateFrom.authority": (
+        "the source's CA certificate in PEM; or `none`, if whoever can intercept the connection may have the"
+        " password and all data"
+    ),
     "on": "what the privileges are for, such as shop.*",
     "name": "a name",
     "port": "a port number, such as 443",

@@ -33,5 +33,10 @@ class ReplicationSource(Section):
     databases: tuple[str, ...] = ()
     """The databases to copy and follow; by default all but the system's."""
 
-    authority: Annotated[str, AfterValidator(as_written)] | None = None
-    """The CA certificate in PEM that verifies the source. Without it, TLS is used if offered, unverified."""
+    authority: Annotated[str, AfterValidator(as_written), _REQUIRED] = ""
+    """The CA certificate in PEM that verifies the source. With `none`, TLS is used if offered, unverified."""
+
+    @property
+    def trusted(self) -> str:
+        """Return the CA certificate; empty if the source is not verified."""
+        return "" if self.authority == "none" else self.authority

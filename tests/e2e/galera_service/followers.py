@@ -49,7 +49,7 @@ class Followers:
             user=source.user,
             password=SecretStr(source.password),
             databases=tuple(databases),
-            authority=source.authority or None,
+            authority=source.authority or "none",
         )
         self.stop(*numbers)
         domain = binary_log.cluster_domain((of.scratch / "user.cnf").read_text())

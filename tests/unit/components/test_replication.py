@@ -13,7 +13,12 @@ from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.fake_wire import Secret
 from tests.unit.components.stacks import SECRET, SERVICE, Stacks, numbered, touched
 
-SOURCE = {"host": ["10.0.0.5", "10.0.0.6"], "user": "migrate", "password": "the-source's-word"}
+SOURCE = {
+    "host": ["10.0.0.5", "10.0.0.6"],
+    "user": "migrate",
+    "password": "the-source's-word",
+    "authority": "none",
+}
 ON = {"database.replicateFrom": SOURCE, "backup.enabled": True}
 
 
@@ -33,7 +38,8 @@ def test_an_agent_beside_each_member(on: FakeEngine) -> None:
 def test_the_sources_password_is_only_in_a_secret(on: FakeEngine) -> None:
     secret = on[SECRET, "replication-config"]
     assert isinstance(secret.inputs["data"], Secret)
-    assert json.loads(base64.b64decode(secret.plain["data"]))["source"]["password"] == SOURCE["password"]
+    source = json.loads(base64.b64decode(secret.plain["data"]))["source"]
+    assert (source["password"], source["authority"]) == (SOURCE["password"], "")
     assert SOURCE["password"] not in repr([resource.plain for resource in on.registered.values()])
 
 

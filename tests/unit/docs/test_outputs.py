@@ -26,7 +26,14 @@ def rows() -> dict[str, set[str]]:
 @pytest.fixture(scope="module")
 def outputs(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
     stacks = Stacks(tmp_path_factory.mktemp("project"))
-    replica = {"database.replicateFrom": {"host": "10.0.0.5", "user": "migrate", "password": "a-word"}}
+    replica = {
+        "database.replicateFrom": {
+            "host": "10.0.0.5",
+            "user": "migrate",
+            "password": "a-word",
+            "authority": "none",
+        }
+    }
     return stacks.deployed(replica).outputs | stacks.deployed(EVERYTHING).outputs
 
 

@@ -8,7 +8,12 @@ from galera_swarm.settings import binary_log
 from tests.unit.settings.config import MISSING, problems_of, sound, spoil
 
 KEY = "database.replicateFrom"
-ON = {f"{KEY}.host": "10.0.0.5", f"{KEY}.user": "migrate", f"{KEY}.password": "a-word"}
+ON = {
+    f"{KEY}.host": "10.0.0.5",
+    f"{KEY}.user": "migrate",
+    f"{KEY}.password": "a-word",
+    f"{KEY}.authority": "none",
+}
 
 
 @pytest.mark.parametrize(
@@ -21,6 +26,7 @@ ON = {f"{KEY}.host": "10.0.0.5", f"{KEY}.user": "migrate", f"{KEY}.password": "a
         ({f"{KEY}.password": MISSING}, f"{KEY}.password", "--secret"),
         ({f"{KEY}.databases": ["mysql"]}, f"{KEY}.databases", "system database"),
         ({f"{KEY}.databases": ["shop,blog"]}, f"{KEY}.databases", "replication filter"),
+        ({f"{KEY}.authority": MISSING}, f"{KEY}.authority", "is required"),
         ({f"{KEY}.authority": "ca.pem"}, f"{KEY}.authority", "not a path"),
         ({"database.image": "mariadb:10.6"}, KEY, "10.11 or newer"),
         ({"database.flavor": "percona-xtradb-cluster"}, KEY, "flavor mariadb"),
