@@ -81,13 +81,14 @@ def stopped(target: Followers, cause: str) -> str:
     return target.awaited("error", containing=cause).problems[0]
 
 
-def test_other_settings_are_named_with_their_lines(target: Followers, source: Source) -> None:
-    warnings = "\n".join(target.awaited("following").warnings).splitlines()
-    assert {"default_time_zone='+09:00'", "sql_mode=''"} <= set(warnings)
-    status, output = target.run("describe")
-    assert status == 0
-    for part in ("become read-only too: other.", "can still write there: 'migrate'@'%'", "'+09:00'"):
-        assert part in output
+def test_other_settings_are_named_with_their_lines_and_prevent_the_cutover(
+    target: Followers, source: Source
+) -> None:
+    lines = {"default_time_zone='+09:00'", "sql_mode=''"}
+    assert lines <= set("\n".join(target.awaited("following").warnings).splitlines())
+    for command in ("describe", "cutover"):
+        status, output = target.run(command)
+        assert (status, lines - set(output.splitlines())) == (1, set())
     assert source.sql("SELECT @@read_only") == [(0,)]
 
 
@@ -191,11 +192,22 @@ def test_it_stops_until_the_affected_tables_are_copied(target: Followers, source
         source.sql(*statements)
         message = stopped(target, cause)
         assert command in message
-        assert target.run("cutover", "--skip-check")[0] == 1
+        assert "replication is not running" in target.run("cutover", "--skip-check")[1]
         take_way_out(target, message)
         equal(target)
     shop.verify(target.login(*ALL))
     assert target.members.sql(1, untouched) == before
+
+
+def test_with_the_sources_settings_the_cutover_is_described(target: Followers, source: Source) -> None:
+    for n in ALL:
+        target.members.sql(n, "SET GLOBAL time_zone = '+09:00', GLOBAL sql_mode = ''")
+    target.start(source.login, *ALL, databases=["shop"])
+    target.awaited("following")
+    status, output = target.run("describe")
+    assert status == 0
+    for part in ("become read-only too: other.", "can still write there: 'migrate'@'%'"):
+        assert part in output
 
 
 def test_a_difference_on_any_member_prevents_the_cutover(target: Followers, source: Source) -> None:

@@ -75,6 +75,12 @@ def test_copy_and_cutover_need_no_lock_once_the_owner_has_made_it_read_only(
     source.sql("REVOKE LOCK TABLES ON shop.* FROM migrate", "SET GLOBAL read_only = ON")
     assert target.run("recopy")[0] == 0
     target.awaited("copying")
+    target.awaited("following")
+    status, output = target.run("cutover")
+    (line,) = (line for line in output.splitlines() if line.startswith("sql_mode="))
+    assert status == 1
+    for n in ALL:
+        target.members.root_client(n, f"SET GLOBAL {line}")
     output = target.cut_over()
 
     for part in ("is equal to", "read-only by its own settings", "'root'@'%'"):

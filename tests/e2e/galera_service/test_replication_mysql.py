@@ -26,7 +26,8 @@ def target(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Followers]:
 
 @pytest.fixture(scope="module")
 def source(target: Followers) -> Iterator[Source]:
-    with source_server("mysql:8", target.members.prefix, "--mysql-native-password=ON") as made:
+    mode = "--sql-mode=STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION"  # the cluster's
+    with source_server("mysql:8", target.members.prefix, "--mysql-native-password=ON", mode) as made:
         made.sql(*Shop.SCHEMA, "ALTER USER app IDENTIFIED WITH mysql_native_password BY 'app-word'")
         yield made
 

@@ -91,6 +91,7 @@ def test_the_documented_privileges_pass_the_check_and_allow_a_cutover(
     with source.login.connect() as theirs, session(pair, 1) as ours, source.root.connect() as client:
         texts = [finding.text for finding in examine(theirs, ours, ["fine"])]
         usual = ("Avoid schema", "The source accepts larger", "After a power cut", "Applications will notice")
+        usual += ("The cutover will refuse these settings",) * source.kind.startswith("mysql")
         assert [text for text in texts if not text.startswith(usual)] == []
         for setting in (f"{switch} = ON", "event_scheduler = OFF", "read_only = OFF"):
             theirs.rows(f"SET GLOBAL {setting}")

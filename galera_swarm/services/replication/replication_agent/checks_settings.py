@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from .checks_rules import Finding
+from .errors import ReplicationError
 from .server import Server
 from .zones import SYSTEM, as_offset, offsets
 
@@ -18,22 +19,48 @@ _SETTINGS = (
     ("default_week_format",),
     ("lc_time_names",),
 )
-#: Only MariaDB has the first, which concerns GRANT. MySQL's second is what MariaDB always does.
-_IRRELEVANT_MODES = {"NO_AUTO_CREATE_USER", "TIME_TRUNCATE_FRACTIONAL", ""}
+#: These change no result in the copied databases, each of which has its own.
+_FOR_NEW_DATABASES = ("character_set_server", "collation_server")
+#: The first is what MariaDB always does. With the second, it would refuse queries that MySQL accepts.
+_NOT_ADOPTED = ("TIME_TRUNCATE_FRACTIONAL", "ONLY_FULL_GROUP_BY")
+#: Only MariaDB has the first, which concerns GRANT.
+_IRRELEVANT_MODES = {"NO_AUTO_CREATE_USER", "", *_NOT_ADOPTED}
 #: A zone's offsets in January and July of this year and the next.
 _RECENT = slice(-4, None)
 
 
 def settings_findings(source: Server, member: Server) -> list[Finding]:
-    """Return one warning, with the lines for `database.myCnf`."""
-    differences = [*_zone(source, member), *unequal_settings(source.variables, member.variables)]
-    if not differences:
-        return []
+    """Return the warnings, with the lines for `database.myCnf`."""
+    results, defaults = _differences(source, member)
+    return [
+        Finding(_advice(heading, differences), is_warning=True)
+        for heading, differences in (
+            ("The cutover will refuse these settings, which change the results of applications", results),
+            ("Applications will notice these in databases that they create", defaults),
+        )
+        if differences
+    ]
+
+
+def require_same_settings(source: Server, member: Server) -> None:
+    """Raise ReplicationError if the same statements would give other results on the cluster."""
+    if results := _differences(source, member)[0]:
+        raise ReplicationError(_advice("These settings would change the results of applications", results))
+
+
+def _differences(source: Server, member: Server) -> tuple[list[tuple[str, str]], list[tuple[str, str]]]:
+    """Return those that change results, and the others."""
+    every = [*_zone(source, member), *unequal_settings(source.variables, member.variables)]
+    defaults = [(text, line) for text, line in every if line.startswith(_FOR_NEW_DATABASES)]
+    return [difference for difference in every if difference not in defaults], defaults
+
+
+def _advice(heading: str, differences: list[tuple[str, str]]) -> str:
     text = (
-        f"Applications will notice these after the cutover: {'; '.join(text for text, _ in differences)}."
+        f"{heading}: {'; '.join(text for text, _ in differences)}."
         " To keep the source's, add these lines to database.myCnf and run `galera-swarm up`:"
     )
-    return [Finding("\n".join([text, "[mysqld]", *(line for _, line in differences)]), is_warning=True)]
+    return "\n".join([text, "[mysqld]", *(line for _, line in differences)])
 
 
 def unequal_settings(theirs: Mapping[str, str], ours: Mapping[str, str]) -> Iterator[tuple[str, str]]:
@@ -45,7 +72,7 @@ def unequal_settings(theirs: Mapping[str, str], ours: Mapping[str, str]) -> Iter
         if wanted is None or found is None:
             continue
         if _meaning(wanted) != _meaning(found):
-            value = ",".join(mode for mode in wanted.split(",") if mode != "TIME_TRUNCATE_FRACTIONAL")
+            value = ",".join(mode for mode in wanted.split(",") if mode not in _NOT_ADOPTED)
             yield f"{names[0]} is '{wanted}' on the source and '{found}' here", f"{names[0]}='{value}'"
 
 

@@ -19,6 +19,7 @@ from . import cutover, repair
 from .beginning import begin
 from .briefing import briefing
 from .catalog import Name, read_catalog
+from .checks_settings import require_same_settings
 from .config import Config, read_config
 from .control import Control
 from .daemon import serve
@@ -53,6 +54,7 @@ def _describe(call: _Call) -> int:
     call.control.close()
     with call.config.source.connect(60) as source:
         fence = plan_fence(source, call.config.source)
+        require_same_settings(source, call.member)
         log_line(
             "\n".join(briefing(call.config, source, call.member, is_managed=fence.get("is_managed", False)))
         )

@@ -20,6 +20,7 @@ from galera_swarm.services.agent_common.waiting import wait_for
 
 from .briefing import privileged_accounts
 from .checks import examine
+from .checks_settings import require_same_settings
 from .config import Config
 from .control import Control
 from .errors import ReplicationError, SqlError
@@ -56,7 +57,7 @@ def cut_over(config: Config, member: Server, control: Control, *, compares: bool
             _align(config, source, member, state)
             _approach(source, replica)
     except ReplicationError as exc:
-        message = f"{str(exc).removesuffix('.')}.\nThere was no cutover, and the source was not changed."
+        message = f"{exc}\nThere was no cutover, and the source was not changed."
         raise ReplicationError(message) from exc
     control.ignore_disconnect()
     state.set(phase="cutover", fence=fence, hosts=list(config.source.hosts))
@@ -86,6 +87,7 @@ def _verify(config: Config, member: Server, control: Control, *, compares: bool)
         ]:
             raise ReplicationError("\n".join(["The source cannot be replicated as it is:", *unfit]))
         plan_fence(source, config.source)
+        require_same_settings(source, member)
         _align(config, source, member, state)
     if not compares:
         log_line("Skipping the comparison (--skip-check): nothing proves that the members equal the source.")

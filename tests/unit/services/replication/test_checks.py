@@ -212,6 +212,8 @@ def test_functions_of_an_expression(expression: str, is_escaped: bool, functions
     ("theirs", "ours", "lines"),
     [
         ({"sql_mode": "ANSI_QUOTES"}, {"sql_mode": "NO_AUTO_CREATE_USER,ANSI_QUOTES"}, []),
+        ({"sql_mode": "ONLY_FULL_GROUP_BY"}, {"sql_mode": ""}, []),
+        ({"sql_mode": "ONLY_FULL_GROUP_BY,NO_ZERO_DATE"}, {"sql_mode": ""}, ["sql_mode='NO_ZERO_DATE'"]),
         ({"sql_mode": ""}, {"sql_mode": "STRICT_TRANS_TABLES"}, ["sql_mode=''"]),
         (
             {"tx_isolation": "READ-COMMITTED"},
