@@ -249,3 +249,14 @@ def test_the_cutover_loses_nothing_and_starts_the_events(target: Followers, sour
     assert "ALL PRIVILEGES" in str(target.members.sql(1, "SHOW GRANTS"))
     target.awaited("detached")
     assert target.run("cutover")[0] == 0
+
+
+def test_a_restarted_source_takes_no_write_of_the_application(source: Source) -> None:
+    source.stop()
+    source.start()
+    with pytest.raises(SqlError, match="locked"):
+        Shop.at(source.address).connect(20)
+    assert source.sql(
+        "SELECT User FROM mysql.global_priv WHERE JSON_VALUE(Priv, '$.account_locked')"
+        " AND User IN ('app', 'late', 'migrate') ORDER BY 1"
+    ) == [("app",), ("late",)]

@@ -281,7 +281,7 @@ def test_a_cutover_compares_what_ddl_changed_last_and_recopy_then_refuses(
         )
         output = target.cut_over()
         shop.progresses(on=1)
-    assert (output.count("comparing `shop`.`audit`") > 1, "event_scheduler=OFF" in output) == (True, True)
+    assert (output.count("comparing `shop`.`audit`") > 1, "locked there: app@%" in output) == (True, True)
     status, output = target.run("recopy")
     assert (status, "only current copy of shop" in output) == (1, True)
     target.awaited("detached")

@@ -243,7 +243,7 @@ def test_accounts_follow_the_source(
     first = sync(source, pair, (), "shop")
     assert {"app@%", "admin@%", "o'dd`@@10.%", "reader@%", "writer@%"} <= set(first.copied)
     assert pair.sql(1, ROLES) == ()
-    with pytest.raises(SqlError, match="locked|denied"):
+    with pytest.raises(SqlError, match=r"locked|denied"):
         Login(hosts=[pair.address(1)], user="reader", password="").connect(20)
     assert first.skipped.keys() - {"root@localhost"} == {"root@%", "migrate@%", "declared@%", "taken@%"}
     with session(pair, 2, "app", "first") as app:

@@ -27,10 +27,10 @@ def to_replicate(*, is_mysql: bool) -> tuple[str, ...]:
 
 
 def to_cut_over(*, is_mysql: bool) -> tuple[str, ...]:
-    """Return the privileges to set read_only and event_scheduler, and to close every account's sessions."""
+    """Return the privileges to make the source read-only for good, and to close every account's sessions."""
     if is_mysql:
         return ("SYSTEM_VARIABLES_ADMIN", "CONNECTION_ADMIN", "SYSTEM_USER")
-    return ("READ_ONLY ADMIN", "CONNECTION ADMIN", "SUPER")
+    return ("READ_ONLY ADMIN", "CONNECTION ADMIN", "SUPER", "CREATE USER")
 
 
 def to_release_tables(*, is_mysql: bool) -> tuple[str, ...]:

@@ -26,7 +26,7 @@ from .control import Control
 from .errors import ReplicationError, SqlError
 from .events import restore_events
 from .fence import accepts_writes, lower_fence, plan_fence, raise_fence, require_fenced
-from .outcome import report_handover, report_source, report_writable
+from .outcome import outlast_restart, report_handover, report_source, report_writable
 from .position import Position
 from .replica import Replica
 from .server import Login, Server, is_stack
@@ -144,6 +144,7 @@ def force(config: Config, member: Server, state: State) -> None:
         raise_fence(fence, login, PAUSE_SECONDS)
         with login.connect(_SECONDS) as source:
             require_fenced(fence, source, login)
+            is_mysql = source.is_mysql
         log_line(f"The source answers at {', '.join(login.hosts)}, and is now read-only.")
     except ReplicationError as exc:
         log_line(f"The source was NOT made read-only ({exc}). Keep its clients away from it.")
@@ -169,6 +170,8 @@ def force(config: Config, member: Server, state: State) -> None:
     finish(member, state)
     report_writable(config)
     report_handover(state)
+    if not left_open:
+        outlast_restart(config, fence, is_mysql=is_mysql)
 
 
 def _answering(login: Login) -> list[str]:

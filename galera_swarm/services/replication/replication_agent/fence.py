@@ -83,11 +83,12 @@ def plan_fence(source: Server, login: Login, *, is_forced: bool = False) -> Fenc
     is_managed = bool(missing(needed, grants, ())) and source.version >= (
         (8,) if source.is_mysql else (10, 11)
     )
-    if is_managed and any("read_only" in variables for variables in before.values()):
+    cannot_lock = not (source.is_mysql or is_forced) and bool(missing(["CREATE USER"], grants, ()))
+    if (is_managed or cannot_lock) and any("read_only" in variables for variables in before.values()):
         statement = grant_statement(to_cut_over(is_mysql=source.is_mysql), login.user)
         message = (
-            "the replication account may not make the source read-only. Set read_only there yourself, as in a"
-            f" managed service's parameters, or run there: {statement}"
+            "the replication account may not make the source read-only for good. Set read_only there"
+            f" yourself, as in a managed service's parameters, or run there: {statement}"
         )
         raise ReplicationError(message)
     return {"token": "", "before": before, "is_managed": is_managed}

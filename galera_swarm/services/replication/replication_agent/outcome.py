@@ -11,9 +11,11 @@ from functools import partial
 from galera_swarm.services.agent_common.waiting import wait_for
 
 from .briefing import privileged_accounts
+from .checks_rules import listed
 from .config import Config
 from .errors import ReplicationError
 from .fence import persist_fence, require_fenced
+from .locking import lock_writers
 from .position import Position
 from .snapshot import current_position
 from .state import State, is_writable
@@ -52,21 +54,43 @@ def report_source(config: Config, fence: Fence, last: Position) -> None:
                 message = f"it has logged transactions that the cluster lacks, from {last} to {now}"
                 raise ReplicationError(message)
             accounts = privileged_accounts(source, is_managed=fence.get("is_managed", False))
-            switch = "super_read_only" if source.is_mysql else "read_only"
+            is_mysql = source.is_mysql
     except ReplicationError as exc:
         message = f"the cutover is complete, but check the source before you switch it off: {exc}"
         raise ReplicationError(message) from exc
+    outlast_restart(config, fence, is_mysql=is_mysql)
+    if accounts:
+        log_line(f"These accounts can still write to the source: {', '.join(accounts)}")
+
+
+def outlast_restart(config: Config, fence: Fence, *, is_mysql: bool) -> None:
+    """Keep clients from writing to the source after it restarts, and report how far that has worked."""
     if fence.get("is_managed"):
         log_line("The source is read-only by its own settings; keep it so.")
     elif persist_fence(fence, config.source):
         log_line("The source is read-only, also after a restart.")
-    else:
+    elif is_mysql or [host for host in fence["before"] if not _lock_writers(config, host)]:
+        switch = "super_read_only" if is_mysql else "read_only"
         log_line(
             f"The source is read-only until it restarts: shut it down, or add {switch}=ON and"
             " event_scheduler=OFF to its option file."
         )
-    if accounts:
-        log_line(f"These accounts can still write to the source: {', '.join(accounts)}")
+
+
+def _lock_writers(config: Config, host: str) -> bool:
+    """Return whether no application's account can write to a moved database on the host any more."""
+    try:
+        locked, shared = lock_writers(config, host, _SECONDS)
+    except ReplicationError as exc:
+        log_line(f"Warning: the applications' accounts were not locked on {host}: {exc}")
+        return False
+    if locked:
+        log_line(
+            f"A restart of {host} ends read_only, so these accounts are now locked there: {listed(locked)}"
+        )
+    if shared:
+        log_line(f"These accounts stay open on {host}, since they also use other databases: {listed(shared)}")
+    return not shared
 
 
 def report_handover(state: State) -> None:

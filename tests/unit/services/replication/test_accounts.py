@@ -28,6 +28,7 @@ from galera_swarm.services.replication.replication_agent.grants import (
     Target,
     read_grants,
 )
+from galera_swarm.services.replication.replication_agent.locking import writers
 
 NATIVE = ("mysql_native_password", "*HASH")
 APP = Account(user="app", host="%", credentials=Credentials(methods=(NATIVE,)))
@@ -222,6 +223,23 @@ def test_column_privileges_are_granted_again_after_a_revoke_on_their_table() -> 
         "REVOKE SELECT ON `shop`.`t` FROM `app`@`%`",
         "GRANT SELECT (`a`) ON `shop`.`t` TO `app`@`%`",
     ]
+
+
+@pytest.mark.parametrize(
+    ("account", "is_locked", "is_shared"),
+    [
+        (granted(Grant(TABLE, "INSERT"), Grant(GLOBAL, "PROCESS")), True, False),
+        (granted(Grant(Target("shop", "p", "PROCEDURE"), "EXECUTE")), True, False),
+        (granted(Grant(TABLE, "INSERT"), Grant(Target("blog"), "SELECT")), False, True),
+        (granted(Grant(TABLE, "SELECT"), Grant(Target("blog"), "INSERT")), False, False),
+        (granted(Grant(TABLE, "INSERT"), READ_ONLY_ADMIN), False, False),
+        (replace(granted(Grant(TABLE, "INSERT")), credentials=STAND_IN), False, False),
+    ],
+)
+def test_a_cutover_locks_the_accounts_of_moved_applications(
+    account: Account, is_locked: bool, is_shared: bool
+) -> None:
+    assert tuple(map(bool, writers({"app@%": account}, ["shop"], ["blog"]))) == (is_locked, is_shared)
 
 
 DIRECT, MARK = "READ_ONLY ADMIN ON *.*", "SHOW VIEW ON `galera-swarm-demoted`.*"

@@ -86,6 +86,15 @@ def test_a_cutover_must_reach_every_server_that_takes_writes(servers: list[Magic
     assert list(plan_fence(servers[0], login, is_forced=True)["before"]) == list(hosts)
 
 
+def test_a_cutover_needs_the_privilege_to_lock_accounts() -> None:
+    server = fake_server()
+    server.rows.return_value = [("GRANT SUPER, CONNECTION ADMIN, READ_ONLY ADMIN ON *.* TO `migrate`@`%`",)]
+    login = MagicMock(hosts=["host"], connect_to=lambda *_: server)
+    with pytest.raises(ReplicationError, match="CREATE USER ON"):
+        plan_fence(server, login)
+    assert not plan_fence(server, login, is_forced=True)["is_managed"]
+
+
 def test_a_repeated_cutover_asks_the_members(monkeypatch: pytest.MonkeyPatch) -> None:
     member = MagicMock(value=lambda _: "ON")
     member.name = "galera-2"
