@@ -31,7 +31,9 @@ def refuse_deletion(stack: str, protected: Sequence[str], servers: Mapping[str, 
         raise ToolError(message, f"galera-swarm run pulumi state unprotect --stack {stack} URN")
     if urns and not is_lifted(servers):
         components = [urn for urn in urns if f"{_SERVER}::" in urn]
-        message = f"servers.protect keeps {_names(components or urns)} from being deleted; nothing was changed"
+        message = (
+            f"servers.protect keeps {_names(components or urns)} from being deleted; nothing was changed"
+        )
         remedy = "set servers.protect to false, also in servers.overrides, then run down again"
         raise ToolError(message, remedy)
 
