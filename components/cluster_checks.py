@@ -12,7 +12,7 @@ import pulumi
 
 from components.galera import Cluster
 from components.galera.script_bundle import python_bundle
-from components.galera.tls import trusted_by_own_clients
+from components.galera.tls import own_accounts_need_tls, trusted_by_own_clients
 from components.infrastructure import Infrastructure
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
@@ -123,6 +123,7 @@ def _agents_account(infra: Infrastructure, galera: Cluster) -> DatabaseUser:
         root_password=galera.root_password,
         user=AGENT_USER,
         password=galera.root_password,
+        require_tls=own_accounts_need_tls(infra),
         grants=[{"on": "*.*", "privileges": ["ALL PRIVILEGES", "GRANT OPTION"]}],
     )
     return DatabaseUser(

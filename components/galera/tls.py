@@ -118,6 +118,14 @@ def demand_tls(infra: Infrastructure, after: Sequence[pulumi.Resource]) -> list[
     return demands
 
 
+def own_accounts_need_tls(infra: Infrastructure) -> bool | None:
+    """Return `require_tls` for an account of the stack's own, which may be created after the members start.
+
+    At its start, each member does the same for the accounts that exist (services/galera/server/flavor.sh).
+    """
+    return infra.settings.database.tls.clients != "none" or None
+
+
 def trusted_by_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
     """Return the CA certificate with which clients verify the members; None if they need none."""
     tls = infra.settings.database.tls

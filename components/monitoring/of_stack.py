@@ -10,7 +10,7 @@ from components.aerospike.discovery import METRICS_PORT as AEROSPIKE_PORT
 from components.consul import Consul
 from components.etcd import CLIENT_PORT as ETCD_PORT
 from components.galera import Cluster
-from components.galera.tls import trusted_by_own_clients
+from components.galera.tls import own_accounts_need_tls, trusted_by_own_clients
 from components.infrastructure import Infrastructure, ServiceHost
 from components.load_balancer import LoadBalancer
 from components.load_balancer.config import STATS_PORT
@@ -172,6 +172,7 @@ def _account(infra: Infrastructure, galera: Cluster) -> pulumi.Output[str]:
             root_password=galera.root_password,
             user=ACCOUNT,
             password=password,
+            require_tls=own_accounts_need_tls(infra),
             grants=[{"on": config.QUERY_TABLE, "privileges": ["SELECT"]}]
             if database.query_statistics
             else [],

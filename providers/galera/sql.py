@@ -12,10 +12,8 @@ from providers.stateless import whole
 
 if TYPE_CHECKING:
     import socket
-    import ssl
 
     import paramiko
-    import pymysql
     from pymysql.connections import Connection
 
     SqlConnection = Connection[Any]
@@ -34,11 +32,6 @@ _RELAY = (
 )
 #: MariaDB's error for a wrong user or password.
 ACCESS_DENIED = 1045
-#: The errors for a client without TLS when TLS is required. 11.8 sends 3159; 10.11 sends the same error as
-#: for a wrong password.
-_WITHOUT_TLS = frozenset({3159, ACCESS_DENIED})
-#: The client's error for a server without TLS.
-_NO_TLS = 2026
 #: Too many connections, not ready for queries (WSREP), shutting down, and the client's connection errors.
 _UNAVAILABLE = frozenset({1040, 1047, 1053, *range(2000, 2100)})
 #: Lock wait timeout and deadlock. Galera also reports a conflict with another member as a deadlock.
@@ -73,7 +66,7 @@ def sql(
     """Yield a connection to the member on this server, closed at the end of the block.
 
     authority: the CA certificate that verifies the member before it receives a password; by default the one
-    stored on its server.
+    stored on its server. Without any, TLS is used if the member offers it, since root needs it then.
     for_scripts: allow several statements in a request, and responses that take hours.
     host: another address, as the server sees it. seconds: for connecting and for each response.
     writes: on a read-only cluster, log in on the member's socket, because only root@localhost may write.
@@ -85,18 +78,9 @@ def sql(
     def channel() -> "paramiko.Channel":
         return server.open_channel(host, port, seconds) if seconds else server.open_channel(host, port)
 
-    authority = authority or verified_by(server)
-    connection = _client(
-        user, password, _tls_over_channel(authority) if authority else None, for_scripts, seconds
-    )
+    connection = _client(user, password, authority or verified_by(server), for_scripts, seconds)
     try:
-        try:
-            _connect(connection, channel())
-        except pymysql.err.OperationalError as exc:
-            if authority or exc.args[0] not in _WITHOUT_TLS:
-                raise
-            connection = _client(user, password, _tls_over_channel(), for_scripts, seconds)
-            _connect_by_tls(connection, channel(), exc)
+        _connect(connection, channel())
         if writes and is_read_only(connection):
             connection.close()
             connection = _client(user, password, None, for_scripts, seconds)
@@ -118,12 +102,17 @@ def is_read_only(connection: "SqlConnection") -> bool:
 
 
 def _client(
-    user: str, password: str, tls: "ssl.SSLContext | None", for_scripts: bool, seconds: float | None
+    user: str, password: str, authority: str | None, for_scripts: bool, seconds: float | None
 ) -> "SqlConnection":
+    """Return a client that is not connected yet. authority: empty for TLS if offered, and None for no TLS."""
+    # Imported late, since a run without changes executes no SQL.
     import pymysql
     from pymysql.constants import CLIENT
 
-    return pymysql.connect(
+    from providers.ssh.tls_channel import OverChannel
+
+    tls = OverChannel(authority or "")
+    client = pymysql.connect(
         user=user,
         # As bytes: PyMySQL would send text in Latin-1, and the members have it from a file in UTF-8.
         password=password.encode(),
@@ -136,36 +125,16 @@ def _client(
         client_flag=CLIENT.MULTI_STATEMENTS if for_scripts else 0,
         read_timeout=seconds or (_SCRIPT_SECONDS if for_scripts else SQL_SECONDS),
         write_timeout=seconds or SQL_SECONDS,
-        ssl=tls,
-        ssl_disabled=tls is None,
+        ssl=tls if authority else None,
+        ssl_disabled=authority is None,
     )
-
-
-def _tls_over_channel(authority: str = "") -> "ssl.SSLContext":
-    # Imported late, since a run without changes executes no SQL.
-    from providers.ssh.tls_channel import OverChannel
-
-    return OverChannel(authority)
+    client.ctx = tls  # type: ignore[attr-defined]  # as an argument, it would make TLS mandatory
+    return client
 
 
 def _connect(connection: "SqlConnection", channel: "paramiko.Channel") -> None:
     channel.settimeout(10.0)
     connection.connect(cast("socket.socket", channel))
-
-
-def _connect_by_tls(
-    connection: "SqlConnection", channel: "paramiko.Channel", refusal: "pymysql.err.OperationalError"
-) -> None:
-    """Connect with TLS only because the server requires it: the SSH channel is already encrypted.
-
-    Raises the original `refusal` if the server has no TLS.
-    """
-    import pymysql
-
-    try:
-        _connect(connection, channel)
-    except pymysql.err.OperationalError as exc:
-        raise (refusal if exc.args[0] == _NO_TLS else exc) from None
 
 
 @contextmanager

@@ -33,6 +33,8 @@ SELECT 'account', CONCAT(User, '@', Host), CASE
         THEN 'has an expired password'
     WHEN JSON_VALUE(Priv, '$.password_lifetime') > 0 OR @@default_password_lifetime
         THEN 'has a password that expires' ELSE '' END FROM mysql.global_priv;
+SELECT 'tls', CONCAT(User, '@', Host), '' FROM mysql.global_priv WHERE JSON_VALUE(Priv, '$.ssl_type') > 0;
+SELECT 'certificate', '', '' FROM DUAL WHERE @@ssl_cert LIKE '/dev/shm/galera-swarm/%';
 SELECT 'database', IF(@@lower_case_table_names, LOWER(schema_name), schema_name), @@lower_case_table_names
     FROM information_schema.schemata;
 SELECT 'privilege', privilege_type, '' FROM information_schema.user_privileges
@@ -84,6 +86,7 @@ class Inventory:
     grants: each account's lines of SHOW GRANTS. databases: each name, with lower_case_table_names as value.
     policies: password plugins that refuse the hashes with which `up` sets passwords.
     all_privileges: the global privileges of root@localhost. declared: the accounts that Pulumi manages.
+    has_tls: the member has the certificate of `database.tls`. tls_accounts: the accounts that need TLS.
     """
 
     accounts: Mapping[str, str] = field(default_factory=dict)
@@ -95,6 +98,8 @@ class Inventory:
     failure: str = ""
     declared: tuple[str, ...] = ()
     changed_variables: tuple[variables.Changed, ...] = ()
+    has_tls: bool = False
+    tls_accounts: frozenset[str] = frozenset()
 
     @property
     def own(self) -> tuple[Account, ...]:
@@ -111,6 +116,10 @@ class Inventory:
         With lower_case_table_names, the case does not matter.
         """
         return name in self.databases or self.databases.get(name.lower(), "0") != "0"
+
+    def is_exposed(self, account: Account) -> bool:
+        """Return whether an account of ours should need TLS, and does not."""
+        return self.has_tls and account.name.endswith("@%") and account.name not in self.tls_accounts
 
     def lacks(self, name: str, wanted: Grants) -> str:
         """Return what the account lacks; empty if it exists with at least these privileges."""
@@ -197,5 +206,7 @@ def take_inventory(session: Session | Host, service: str, users: Collection[str]
         databases=found["database"],
         policies=tuple(found["policy"]),
         changed_variables=variables.changed_variables(found["variable"], found["option"]),
+        has_tls=bool(found["certificate"]),
+        tls_accounts=frozenset(found["tls"]),
         failure=failure_of(done).partition("\n")[0],
     )

@@ -1,6 +1,7 @@
 """A DDL statement that blocks writes is named, and the manual's ways around it work as they are written."""
 
 import re
+import shutil
 import threading
 import time
 from collections.abc import Iterator
@@ -17,6 +18,7 @@ from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
 from tests.e2e.alarms import Diary
 from tests.e2e.cloud import ROOT, build_image
+from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.backups import BESIDE, Agents, Here
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually
@@ -42,8 +44,15 @@ def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReques
     scratch = tmp_path_factory.mktemp("ddl")
     made = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE], password="a-plain-one")
     (made.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
+    authority = Authority(tmp_path_factory.mktemp("tls"))
+    authority.lay("clients.pem")
+    (scratch / "ca.pem").write_text(authority.certificate)
+    made.mounts.append(f"{authority.directory}:/etc/galera-swarm/tls:ro")
+    made.settings = ["GALERA_TLS_CLIENTS=optional"]
     for members in closed_at_the_end(made, request):
         members.bootstrap(1, 2)
+        authority.lay("clients.pem", members.address(1))
+        eventually("the certificate", lambda: "Loaded the new certificates" in made.evidence(1))
         members.sql(1, "CREATE DATABASE shop")
         yield members
 
@@ -89,6 +98,7 @@ class Shopper(threading.Thread):
 def change_online(pair: Members, directory: Path) -> None:
     login = in_manual("[client]").replace("10.0.0.11", pair.address(1)).replace("…", pair.password)
     (directory / "login.cnf").write_text(login)
+    shutil.copy(pair.scratch / "ca.pem", directory)
     name = f"{pair.prefix}-toolkit"
     try:
         output = docker(

@@ -11,9 +11,14 @@ from typing import Any
 import pymysql
 import pytest
 
-from providers.galera.sql import NoSqlError, sql, values
+from galera_swarm.cli.client.accounts import take_inventory
+from galera_swarm.cli.operations.repair.accounts import repair_accounts
+from providers.galera.accounts import password_hash
+from providers.galera.sql import ACCESS_DENIED, NoSqlError, sql, values
 from providers.ssh import Completed, Session
+from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
+from tests.e2e.galera_service.fake_ssh import FakeServer
 from tests.e2e.galera_service.members import Ledger, Members, eventually
 from tests.e2e.packet_capture import WORD, capturing
 
@@ -109,13 +114,8 @@ def test_clients_without_tls_are_refused_for_as_long_as_that_is_wanted(
 
     def refused() -> bool:
         """Return whether the server itself refuses a client without TLS."""
-        words: dict[str, Any] = {
-            "host": members.address(1),
-            "user": "root",
-            "password": members.password.encode(),
-        }
         try:
-            pymysql.connect(**words, ssl_disabled=True).close()
+            pymysql.connect(host=members.address(1), user="app", password="word", ssl_disabled=True).close()
         except pymysql.OperationalError as exc:
             return expected in str(exc)
         return False
@@ -129,6 +129,7 @@ def test_clients_without_tls_are_refused_for_as_long_as_that_is_wanted(
 
     members.start(1, permit="permit-1")
     members.synced(1)
+    members.sql(1, "CREATE USER app IDENTIFIED BY 'word'")
     everybody_else()  # where nothing is offered, too
     members.stop(1)
     ours.put("clients", "optional\n")
@@ -148,6 +149,69 @@ def test_clients_without_tls_are_refused_for_as_long_as_that_is_wanted(
     assert refused()
     ours.put("clients", "optional\n")
     eventually("they are served again", lambda: not refused())
+
+
+OURS = ["root", "galera_swarm_agent", "swarm_monitoring"]
+WITH_TLS = ["GALERA_TLS_CLIENTS=optional"]
+#: What a member's scripts do while root is locked. It prints the exit status.
+AS_AGENT = """cd /opt/galera-swarm && . ./member.sh && . ./flavor.sh && . ./server.sh || exit
+as_administrator 'DO 0'; echo $?"""
+
+
+def served_in_plain_text(members: Members, n: int) -> list[str]:
+    """Return the accounts that get in without TLS. All have root's password."""
+    served = []
+    for user in (*OURS, "app"):
+        try:
+            word = members.password.encode()
+            pymysql.connect(host=members.address(n), user=user, password=word, ssl_disabled=True).close()
+            served.append(user)
+        except pymysql.OperationalError as exc:
+            if exc.args[0] != ACCESS_DENIED:
+                raise
+    return served
+
+
+@pytest.mark.parametrize("image", ["mariadb:11.8", "mariadb:10.11"])
+def test_our_accounts_need_tls_on_each_member_that_has_it_wherever_its_data_came_from(
+    members: Members, laid: Path, image: str
+) -> None:
+    build_image(image)
+    members.image = image
+    Authority(laid).lay("clients.pem")
+    members.start(1, permit="permit-1")
+    members.synced(1)
+    for user in ("app", "swarm_monitoring"):
+        login = f"IDENTIFIED BY PASSWORD '{password_hash(members.password)}' PASSWORD EXPIRE NEVER"
+        members.sql(1, f"CREATE USER {user} {login}")
+
+    members.start(2, more=WITH_TLS)  # by SST from a member without TLS
+    members.synced(2, size=2)
+    assert [served_in_plain_text(members, n) for n in (1, 2)] == [[*OURS, "app"], ["app"]]
+    with sql(OnServer(members.address(2)), 3306, members.password) as connection:
+        assert values(connection, "SHOW SESSION STATUS LIKE 'Ssl_cipher'")["Ssl_cipher"]
+
+    members.sql(2, "ALTER USER root@localhost ACCOUNT LOCK")
+    assert members.inside(2, AS_AGENT).split() == ["0"]
+    members.sql(2, "ALTER USER root@localhost ACCOUNT UNLOCK")
+
+    def repaired(n: int) -> list[str]:
+        server = FakeServer(members, n)
+        has = take_inventory(server, members.name(n))
+        return list(repair_accounts(server, members.name(n), has, lambda: members.password))
+
+    assert repaired(2) == []
+    members.sql(2, "ALTER USER swarm_monitoring REQUIRE NONE")
+    members.sql(2, "DROP USER root@'%'")
+    assert repaired(2) == ["repaired the account root@%", "repaired the account swarm_monitoring@%"]
+    assert repaired(1) == []
+    assert [served_in_plain_text(members, n) for n in (1, 2)] == [[*OURS, "app"], ["app"]]
+
+    members.stop(1)
+    members.wipe(1)
+    members.start(1)  # by SST from a member with TLS
+    members.synced(1, size=2)
+    assert served_in_plain_text(members, 1) == [*OURS, "app"]
 
 
 def has_logged(members: Members, n: int, words: str) -> bool:

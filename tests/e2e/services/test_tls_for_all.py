@@ -57,10 +57,11 @@ def cluster(outputs: dict[str, Any]) -> Cluster:
 
 
 def serves_clear_text(cluster: Cluster, member: Member) -> bool:
-    """Return whether a client without TLS gets in."""
+    """Return whether an application without TLS gets in."""
+    cluster.ask(member, "CREATE USER IF NOT EXISTS plain IDENTIFIED BY 'of-the-test'")
     at = {"host": member.endpoint.host, "port": member.endpoint.port, "connect_timeout": 10}
     try:
-        pymysql.connect(**at, user="root", password=cluster.password, ssl_disabled=True).close()
+        pymysql.connect(**at, user="plain", password="of-the-test", ssl_disabled=True).close()
     except pymysql.err.OperationalError as exc:
         if "insecure transport" not in str(exc):
             raise

@@ -46,11 +46,13 @@ def _has_new_root_password(has: Inventory) -> bool:
 def _due(has: Inventory) -> dict[str, str]:
     """Return what is wrong with each account.
 
-    Earlier releases left them subject to default_password_lifetime.
+    Earlier releases left them subject to default_password_lifetime, and let them log in without TLS.
     """
     expiring = (account.name for account in has.own if has.accounts.get(account.name) != "permanent")
     state = "may have expired" if has.failure else "is not exempt from password expiry"
-    return dict.fromkeys(expiring, state) | {account.name: wrong for account, wrong in has.faults()}
+    exposed = {account.name: "accepts logins without TLS" for account in has.own if has.is_exposed(account)}
+    faults = {account.name: wrong for account, wrong in has.faults()}
+    return dict.fromkeys(expiring, state) | exposed | faults
 
 
 def repair_accounts(
@@ -85,7 +87,7 @@ def repair_accounts(
     scripts = {account.name: ";\n".join(_statements(account, has, password)) for account in due}
     errors = {name: failure_of(administer(session, service, script)) for name, script in scripts.items()}
     after = take_inventory(session, service, has.declared)
-    left = {account.name: wrong for account, wrong in after.faults()}
+    left = _due(after)
     for name in scripts:
         why = errors[name].partition("\n")[0] or after.failure or left.get(name)
         yield f"could not repair the account {name}: {why}" if why else f"repaired the account {name}"
@@ -116,3 +118,5 @@ def _statements(account: Account, has: Inventory, password: Callable[[Account], 
         yield f"EXECUTE IMMEDIATE CONCAT('SET PASSWORD FOR {name} = ', QUOTE(@hash))"
     if has.lacks(account.name, account.grants):
         yield from (statement + name for statement in grants.granting(account.grants))
+    if has.is_exposed(account):  # only here, since another member may not have its certificate yet
+        yield f"SET wsrep_on = OFF, sql_log_bin = OFF; ALTER USER {name} REQUIRE SSL"

@@ -69,17 +69,26 @@ performance_schema_options() {
         _max_{file_handles,table_handles,table_lock_stat,index_stat,metadata_locks}=0
 }
 
-# Prints the option that lets dumps and our monitors read without waiting for other members' commits.
+# Prints the option for the statements that the server runs before it accepts clients.
+# The first lets dumps and our monitors read without waiting for other members' commits.
 # A dump would wait for the appliers that its own locks block, and a monitor must report a stalled member.
 # The user's init_connect runs afterwards. Ours is a SET, which also works without quorum or with an expired
 # password. MariaDB skips init_connect for accounts with CONNECTION ADMIN.
+# The others make our accounts need TLS exactly while this member has our certificate. Each member decides for
+# itself, since an SST or a restore brings the accounts of a server that may differ in that. With a
+# certificate from the user's my.cnf, @tls is NULL and nothing changes.
 init_file_option() {
     cat >"$run_dir/init.sql" <<-'SQL' && printf -- --init-file=%s "$run_dir/init.sql"
-		SET SESSION sql_mode = '';
+		SET SESSION sql_mode = '', wsrep_on = OFF, sql_log_bin = OFF;
 		SET GLOBAL init_connect = CONCAT_WS('; ', CONCAT('SET wsrep_sync_wait = IF(USER() REGEXP ''^(swarm_monitoring|galera_swarm_monitor)@'' OR EXISTS ',
 		    '(SELECT 1 FROM performance_schema.session_account_connect_attrs WHERE processlist_id = CONNECTION_ID() ',
 		    'AND attr_name = ''program_name'' AND attr_value IN (''mysqldump'', ''mydumper'')), 0, @@wsrep_sync_wait)'),
 		    IF(LENGTH(@@init_connect), @@init_connect, NULL));
+		SET @tls = IF(@@ssl_cert LIKE '/dev/shm/galera-swarm/%', 'SSL', IF(LENGTH(@@ssl_cert), NULL, 'NONE'));
+		SET @alter = (SELECT CONCAT('ALTER USER ', GROUP_CONCAT(QUOTE(User), '@', QUOTE(Host)), ' REQUIRE ', @tls)
+		    FROM mysql.global_priv WHERE User IN ('root', 'galera_swarm_agent', 'swarm_monitoring') AND Host <> 'localhost'
+		    AND IF(JSON_VALUE(Priv, '$.ssl_type') > 0, 'SSL', 'NONE') <> @tls);
+		EXECUTE IMMEDIATE COALESCE(@alter, 'DO 0');
 	SQL
 }
 

@@ -145,9 +145,10 @@ link_log_directories() {
 # Writes an option file for a client, which keeps the password out of argument lists. While the server is
 # nearly full, crowded_file redirects clients to the extra port. There root replaces mysql, which can log in
 # only on the socket. The later option wins. Our scripts ask about this member, above all when it applies
-# nothing, so their reads do not wait for it to catch up.
+# nothing, so their reads do not wait for it to catch up. The agents' account needs TLS even on the socket.
 client_config() { # FILE USER PASSWORD_FILE [OPTIONS]
     local password before="" after=""
+    [[ $2 != galera_swarm_agent ]] || after=${GALERA_TLS_CLIENTS:+ssl}
     [[ ! -e $crowded_file ]] || case $2 in
     galera_swarm_monitor | galera_swarm_agent) before="!include $crowded_file" ;;
     root | mysql) after="!include $crowded_file" ;;

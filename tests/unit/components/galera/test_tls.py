@@ -199,3 +199,13 @@ def test_the_stacks_own_clients_verify_where_no_next_step_can_shut_them_out(
     assert json.loads(text(engine, CONFIG, "wordpress-site-json")).get("verifiesDatabase") is site
     mounted = [config["fileName"] for config in container(engine, "wordpress")["configs"]]
     assert any(name.startswith(f"{PHP_SETTINGS}/") for name in mounted) is bool(site)
+
+
+@pytest.mark.parametrize(("clients", "expected"), [("optional", True), ("none", None)])
+def test_the_stacks_own_accounts_need_the_tls_that_members_have(
+    stacks: Stacks, clients: str, expected: bool | None
+) -> None:
+    engine = stacks.deployed({"monitoring.enabled": True, "database.tls.clients": clients})
+    users = engine.of_type("pulumi-python:dynamic/galera:DatabaseUser")
+    needs = {user.plain["user"]: user.plain.get("require_tls") for user in users}
+    assert (needs["galera_swarm_agent"], needs["swarm_monitoring"]) == (expected, expected)

@@ -8,6 +8,7 @@ from typing import Any, ClassVar
 import pymysql
 import pytest
 from pymysql._auth import scramble_native_password
+from pymysql.constants import CLIENT
 
 from providers.galera import GaleraError, sql
 from providers.galera.sql import NoSqlError, SqlBusyError, SqlDeniedError, any_member, execute, identifier
@@ -74,33 +75,6 @@ def test_errors_of_a_statement_become_ours(
     assert "10.140.0.1" in str(caught.value)
 
 
-@pytest.mark.parametrize(
-    ("plain", "by_tls", "kind"),
-    [
-        (3159, 0, None),
-        (1045, 0, None),
-        (1045, 1045, SqlDeniedError),
-        (1045, 2026, SqlDeniedError),
-        (3159, 1040, NoSqlError),
-        (1040, 0, NoSqlError),
-    ],
-    ids=["11.8", "10.11", "a wrong password", "and no TLS", "full", "full before"],
-)
-def test_a_member_that_demands_tls_is_given_it(
-    plain: int, by_tls: int, kind: type[GaleraError] | None, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def connect(self: Any, _sock: object) -> None:
-        if code := by_tls if self.ssl else plain:
-            raise pymysql.err.OperationalError(code, "no")
-
-    monkeypatch.setattr(pymysql.connections.Connection, "connect", connect)
-    with (
-        pytest.raises(kind) if kind else nullcontext(),
-        sql.sql(FakeServer(channel=FakeChannel()), 3306, "p") as connection,
-    ):
-        assert connection.ssl
-
-
 @pytest.mark.parametrize(("laid", "given"), [("an authority", ""), ("", "an authority")])
 @pytest.mark.parametrize(("code", "kind"), [(2026, NoSqlError), (2003, NoSqlError), (1045, SqlDeniedError)])
 def test_a_member_with_a_ca_is_never_retried_without_verification(
@@ -148,15 +122,27 @@ SALT = b"abcdefghijklmnopqrst"
 class FakeMaria(FakeChannel):
     """A server that sends a greeting and records the client's answer."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, offers_tls: bool = False) -> None:
+        capabilities = 0xFFFF if offers_tls else 0xFFFF & ~CLIENT.SSL
         greeting = b"\x0a10.11.6-MariaDB\0" + struct.pack("<I", 7) + SALT[:8] + b"\0"
-        greeting += struct.pack("<HBHHB", 0xFFFF, 45, 2, 0x00FF, 21) + bytes(10) + SALT[8:] + b"\0"
+        greeting += struct.pack("<HBHHB", capabilities, 45, 2, 0x00FF, 21) + bytes(10) + SALT[8:] + b"\0"
         greeting += b"mysql_native_password\0"
         super().__init__(struct.pack("<I", len(greeting)) + greeting)
         self.received = b""
 
     def sendall(self, data: bytes) -> None:
         self.received += data
+
+    def recv(self, _count: int) -> bytes:
+        return b""
+
+
+def test_a_member_that_offers_tls_gets_no_login_in_plain_text() -> None:
+    server = FakeMaria(offers_tls=True)
+    with pytest.raises(NoSqlError), sql.sql(FakeServer(channel=server), 3306, "p"):
+        pytest.fail("the server says nothing more")
+    assert b"\x16\x03" in server.received, "a TLS handshake"
+    assert b"root" not in server.received
 
 
 @pytest.mark.parametrize("password", ["plain", "Grüße-1789", "Żółw-100€", "🐢 'quoted\\"])
