@@ -287,9 +287,9 @@ def _trust(infra: Infrastructure) -> DatabaseTrust | None:
     It verifies only if the user asks, since an expiry then takes it down.
     """
     tls = infra.settings.database.tls
-    if tls.clients == "required":
+    if tls.is_required_by_user:
         return DatabaseTrust(verifies=True, authority=trusted_by_clients(infra))
-    return DatabaseTrust(verifies=False) if tls.members == "required" else None
+    return DatabaseTrust(verifies=False) if "required" in (tls.clients, tls.members) else None
 
 
 def _export(infra: Infrastructure, wordpress: WordPressSite) -> None:

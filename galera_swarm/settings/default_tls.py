@@ -1,8 +1,9 @@
 """Chooses the defaults of `database.tls`: the modes that the members already run, or those for a new stack.
 
-As with images (`settings/running.py`), a stack without TLS keeps running without it: the first member to
-restart with TLS could not reach the others. `settings.parse` calls `settled`. Each of the two modes, for
-`clients` and for traffic between `members`, is none, optional or required.
+Each of the two modes, for `clients` and for traffic between `members`, is none, optional or required.
+Every stack offers TLS to clients if it can, since our own logins need it, and requires it while a SQL port is
+public. Members that replicate without TLS keep doing so: the first to restart with it could not reach the
+others. `settings.parse` calls `settled`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -12,6 +13,7 @@ from typing import Any, Final
 from galera_swarm.settings import my_cnf
 from galera_swarm.settings.model import StackConfig
 from galera_swarm.settings.model.database import DatabaseTls
+from galera_swarm.settings.ports import public_sql_ports
 
 _SERVICE: Final = "docker:index/service:Service"
 _BOOTSTRAP: Final = "pulumi-python:dynamic/galera:ClusterBirth"
@@ -89,14 +91,23 @@ def settled(config: StackConfig, runs: MemberTls | None) -> tuple[StackConfig, s
     """
     tls, new = config.database.tls, NEW if _supports_default(config) else MemberTls()
     current = runs or new
-    needs_tls = current.clients == "none" and (tls.members != "none" or tls.certificate or tls.key)
-    clients = tls.clients if _is_set(tls, "clients") else "optional" if needs_tls else current.clients
+    clients = tls.clients if _is_set(tls, "clients") else _default_for_clients(config, current.clients)
     members = tls.members if _is_set(tls, "members") else current.members
     if runs is None and clients == "none" and not _is_set(tls, "members"):
         members = "none"  # member TLS needs client TLS
-    chosen = tls.model_copy(update={"clients": clients, "members": members})
+    values = {**dict(tls), "clients": clients, "members": members}
+    chosen = DatabaseTls.model_construct({*tls.model_fields_set}, **values)  # remembers what the user wrote
     database = config.database.model_copy(update={"tls": chosen})
     return config.model_copy(update={"database": database}), _advice(tls, chosen, new)
+
+
+def _default_for_clients(config: StackConfig, current: str) -> str:
+    tls = config.database.tls
+    needs_tls = current != "none" or tls.members != "none" or tls.certificate or tls.key
+    if not (needs_tls or _supports_default(config)):
+        return "none"
+    # A member cannot tell which port a client came through, so the requirement is for all of them.
+    return "required" if current == "required" or public_sql_ports(config) else "optional"
 
 
 def _is_set(tls: DatabaseTls, field: str) -> bool:
@@ -104,7 +115,7 @@ def _is_set(tls: DatabaseTls, field: str) -> bool:
 
 
 def _supports_default(config: StackConfig) -> bool:
-    """Return whether a new stack gets TLS.
+    """Return whether the stack gets TLS by default.
 
     Only MariaDB does, and only if `database.myCnf` has no TLS options, which could conflict with ours.
     """
@@ -124,13 +135,8 @@ _UNENCRYPTED: Final = {
 
 def _advice(written: DatabaseTls, chosen: DatabaseTls, new: MemberTls) -> str:
     """Return how to get the TLS of a new stack, as a clause for `running.upgrade_note`."""
-    left = [("SQL", "database.tls.clients: optional")] if chosen.clients == "none" else []
-    if new == MemberTls() or (left and _is_set(written, "clients")):
+    is_chosen = chosen.clients == "none" or _is_set(written, "members")
+    if is_chosen or new == MemberTls() or chosen.members not in _UNENCRYPTED:
         return ""
-    if chosen.members in _UNENCRYPTED and not _is_set(written, "members"):
-        what, steps = _UNENCRYPTED[chosen.members]
-        left.append((what, f"database.tls.members: {steps}"))
-    if not left:
-        return ""
-    traffic, ways = " and ".join(what for what, _ in left), " with ".join(way for _, way in left)
-    return f"{traffic} in plain text (new stacks use TLS; set {ways})"
+    traffic, steps = _UNENCRYPTED[chosen.members]
+    return f"{traffic} in plain text (new stacks use TLS; set database.tls.members: {steps})"

@@ -56,7 +56,8 @@ _LIVE = (
     ),
     _rule(
         Effect.LIVE,
-        "Changed in place. A security group is effective after each server's next reboot.",
+        "Changed in place. A security group is effective after each server's next reboot. A public SQL port"
+        " makes `database.tls.clients` default to `required`.",
         "servers: tags notes userData nicSpeed securityGroup",
         "host: updatePackages labels registryMirrors ntpServers firewall trustedSubnets",
         "host.publicPorts[]: port sources",

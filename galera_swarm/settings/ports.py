@@ -37,6 +37,20 @@ def swarm_ports(config: StackConfig) -> list[OpenPort]:
     ]
 
 
+def public_sql_ports(config: StackConfig) -> list[int]:
+    """Return the ports of members and load balancers that take SQL logins on the public interface."""
+    database, balancer, servers = config.database, config.load_balancer, config.servers
+    if servers.private_only:
+        return []
+    ports = {database.port, *(group.port for group in database.groups)}
+    if balancer.enabled:
+        ports |= {balancer.writer_port, balancer.reader_port}
+    # Existing servers may have a firewall of their own.
+    if config.host.firewall or servers.security_group or servers.existing:
+        ports &= {*balancer.public_ports, *(entry.port for entry in config.host.public_ports)}
+    return sorted(ports)
+
+
 def ports_of(config: StackConfig, server: str) -> list[OpenPort]:
     """Return the ports of the swarm, of the server's members, and of the services that may run on it."""
     found = swarm_ports(config)

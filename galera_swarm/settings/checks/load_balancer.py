@@ -44,10 +44,11 @@ def public(context: Context) -> Iterator[Problem]:
             text = "has no effect: the servers have no public interface (servers.privateOnly)"
             yield Problem(key=key, value=show(port_name), text=text, severity="warning")
         elif not context.config.host.has_sources(balancer.ports[port_name]):
-            text = "opens that port to the whole internet, and its traffic may be unencrypted"
-            if port_name != "stats":
-                text += "; it accepts writes and every account, including root"
-            text += "; list your clients' networks in host.publicPorts"
+            risk = "is unencrypted" if port_name == "stats" else "accepts writes and every account, even root"
+            text = (
+                f"opens that port to the whole internet, and it {risk}; list your clients' networks in"
+                " host.publicPorts"
+            )
             yield Problem(key=key, value=show(port_name), text=text, severity="warning")
 
 

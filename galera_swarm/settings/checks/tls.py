@@ -12,6 +12,7 @@ from datetime import UTC, datetime, time
 from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.model import database_names
 from galera_swarm.settings.model.load_balancer import ALIAS as BALANCER
+from galera_swarm.settings.ports import public_sql_ports
 from galera_swarm.settings.problems import Problem, show
 
 #: Each `up` warns of the user's certificate from this many days before it expires.
@@ -46,10 +47,20 @@ def clients(context: Context) -> Iterator[Problem]:
         yield Problem(key="database.tls.clients", value=show(chosen), text=text)
 
 
+def public(context: Context) -> Iterator[Problem]:
+    """Warn of public SQL ports that accept plain text, because the user has overridden the default."""
+    chosen, ports = context.config.database.tls.clients, public_sql_ports(context.config)
+    if ports and chosen != "required":
+        text = (
+            f"accepts logins without TLS on the public port {ports[0]}: set it to required, or close the port"
+        )
+        yield Problem(key="database.tls.clients", value=show(chosen), text=text, severity="warning")
+
+
 def site(context: Context) -> Iterator[Problem]:
     """Require the user's certificate to cover the load balancer's name, which WordPress (PHP) verifies."""
     tls = context.config.database.tls
-    if tls.clients != "required" or not tls.certificate or not context.config.wordpress.enabled:
+    if not tls.is_required_by_user or not tls.certificate or not context.config.wordpress.enabled:
         return
     # Imported here: the package loads slowly, and few stacks have a certificate of their own.
     from providers.pki import given
@@ -129,6 +140,7 @@ CHECKS = (
     Check(reads=("database.flavor", "database.tls.clients"), find=flavor),
     Check(reads=("database.tls.clients", "database.tls.members"), find=members),
     Check(reads=("database.tls.clients",), find=clients),
+    Check(reads=("database.tls.clients", "host", "loadBalancer", "servers.privateOnly"), find=public),
     Check(reads=("database.tls",), find=own_certificate),
     Check(reads=("database", "servers", "consul.domain"), find=own_name),
     Check(reads=("database.tls", "wordpress.enabled"), find=site),

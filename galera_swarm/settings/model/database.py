@@ -98,8 +98,8 @@ class DatabaseTls(Section):
     """TLS on the way to the database (docs/how-to/tls.md)."""
 
     clients: Annotated[Literal["none", "optional", "required"], _OPEN] = "none"
-    """TLS for clients. `optional`, the default for new MariaDB stacks, offers a certificate from the stack's
-    CA. `required` also rejects plain connections."""
+    """TLS for clients. `optional`, the default for MariaDB, offers a certificate from the stack's CA, and
+    `root` must use it. `required`, the default once a SQL port is public, rejects every plain connection."""
 
     members: Annotated[Literal["none", "optional", "required"], _OPEN] = "none"
     """Mutual TLS for replication and SST; `required` for new MariaDB stacks. Change a running cluster through
@@ -117,6 +117,11 @@ class DatabaseTls(Section):
 
     authority: Annotated[str, AfterValidator(as_written)] | None = None
     """Its CA certificate in PEM, for the outputs. Optional for a public CA."""
+
+    @property
+    def is_required_by_user(self) -> bool:
+        """Return whether the stack file itself says `clients: required`."""
+        return self.clients == "required" and "clients" in self.model_fields_set
 
 
 class Database(Section):

@@ -10,13 +10,13 @@ from galera_swarm.settings.deployed import deployed_resources
 from galera_swarm.settings.stack_file import read
 from tests.unit.components.fake_engine import run
 from tests.unit.components.fake_wire import opened
-from tests.unit.components.stacks import EVERYTHING, NO_TLS, ROOT, SERVICE, Stacks, touched
+from tests.unit.components.stacks import EVERYTHING, ROOT, SERVICE, Stacks, touched
 from tests.unit.settings.config import spoil
 
 CHOSEN: dict[str, Any] = {"loadBalancer.enabled": True, "etcd.enabled": True}
 #: The defaults of the release before.
 OLD = {
-    **NO_TLS,
+    "database.tls.members": "none",
     "database.image": "mariadb:10.11",
     "etcd.image": "quay.io/coreos/etcd:v3.6.6",
     "loadBalancer.image": "haproxy:2.6",

@@ -1,4 +1,4 @@
-"""Defaults of `database.tls`: a new stack gets TLS, and a running one keeps its modes."""
+"""Defaults of `database.tls`: a new stack gets TLS, and a running one as much as one `up` can give it."""
 
 from typing import Any
 
@@ -51,11 +51,14 @@ def test_a_new_stack_gets_tls_where_possible(changes: dict[str, Any], clients: s
 @pytest.mark.parametrize(
     ("changes", "runs", "clients", "members"),
     [
-        ({}, NONE, "none", "none"),
+        ({}, NONE, "optional", "none"),
+        ({"database.tls.clients": "none"}, NONE, "none", "none"),
+        ({"database.myCnf": "[mysqld]\nssl_cert = /a.pem\nssl_key = /a.key"}, NONE, "none", "none"),
+        ({"database.flavor": "percona-xtradb-cluster"}, NONE, "none", "none"),
         ({}, CLIENTS, "optional", "none"),
         ({}, HALF_WAY, "optional", "optional"),
         ({}, NEW, "optional", "required"),
-        (HOMOGENEOUS, NONE, "none", "none"),
+        (HOMOGENEOUS, NONE, "optional", "none"),
         (HOMOGENEOUS, NEW, "optional", "required"),
         ({"database.tls.clients": "optional"}, NONE, "optional", "none"),
         ({"database.tls.members": "optional"}, NONE, "optional", "optional"),
@@ -63,7 +66,7 @@ def test_a_new_stack_gets_tls_where_possible(changes: dict[str, Any], clients: s
         ({"database.tls.members": "required"}, DEMANDED, "required", "required"),
     ],
 )
-def test_a_running_stack_changes_only_when_configured_to(
+def test_a_running_stack_offers_tls_to_clients_and_keeps_its_replication(
     changes: dict[str, Any], runs: MemberTls, clients: str, members: str
 ) -> None:
     assert chosen(changes, runs) == (clients, members)
@@ -72,12 +75,7 @@ def test_a_running_stack_changes_only_when_configured_to(
 @pytest.mark.parametrize(
     ("changes", "runs", "expected"),
     [
-        (
-            {},
-            NONE,
-            "SQL and replication in plain text (new stacks use TLS; set database.tls.clients: optional with"
-            " database.tls.members: optional, then required)",
-        ),
+        ({}, NONE, "replication in plain text (new stacks use TLS; set database.tls.members: optional, th"),
         (
             {},
             CLIENTS,
@@ -91,7 +89,7 @@ def test_a_running_stack_changes_only_when_configured_to(
         ({}, NEW, ""),
         ({"database.tls.clients": "none"}, NONE, ""),
         ({"database.tls.clients": "optional", "database.tls.members": "none"}, CLIENTS, ""),
-        (HOMOGENEOUS, NONE, "SQL and replication in plain text"),
+        (HOMOGENEOUS, NONE, "replication in plain text"),
     ],
 )
 def test_the_note_explains_how_to_get_the_tls_of_new_stacks(
@@ -101,6 +99,38 @@ def test_the_note_explains_how_to_get_the_tls_of_new_stacks(
     assert expected in note
     assert bool(expected) is bool(note)
     assert note.count("\n") == 0
+
+
+BALANCER: dict[str, Any] = {"loadBalancer.enabled": True}
+OFFICE = ["192.0.2.0/24"]
+PUBLIC_READER = {**BALANCER, "host.publicPorts": [{"port": 6447, "sources": OFFICE}]}
+
+
+@pytest.mark.parametrize("runs", [None, NONE, NEW])
+@pytest.mark.parametrize(
+    ("changes", "clients"),
+    [
+        (PUBLIC_READER, "required"),
+        ({**BALANCER, "loadBalancer.public": ["writer"]}, "required"),
+        ({"database.port": 3310, "host.publicPorts": [{"port": 3310}]}, "required"),
+        ({"host.firewall": False}, "required"),
+        ({"host.firewall": False, "servers.securityGroup": True}, "optional"),
+        ({**BALANCER, "loadBalancer.public": ["stats"]}, "optional"),
+        ({"host.publicPorts": [{"port": 443}, {"port": 6446}]}, "optional"),
+        ({**PUBLIC_READER, "servers.privateOnly": True, "cloud.sshOver": "private"}, "optional"),
+    ],
+)
+def test_a_public_sql_port_requires_tls(
+    changes: dict[str, Any], runs: MemberTls | None, clients: str
+) -> None:
+    assert chosen(changes, runs)[0] == clients
+
+
+@pytest.mark.parametrize("clients", ["none", "optional"])
+def test_a_user_who_keeps_plain_text_on_a_public_port_is_warned(clients: str) -> None:
+    (warning,) = problems_of(spoil({**PUBLIC_READER, "database.tls.clients": clients}))
+    assert (warning.severity, warning.key) == ("warning", "database.tls.clients")
+    assert "public port 6447" in warning.text
 
 
 def resource(kind: str, **outputs: Any) -> dict[str, Any]:

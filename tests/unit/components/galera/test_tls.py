@@ -209,3 +209,13 @@ def test_the_stacks_own_accounts_need_the_tls_that_members_have(
     users = engine.of_type("pulumi-python:dynamic/galera:DatabaseUser")
     needs = {user.plain["user"]: user.plain.get("require_tls") for user in users}
     assert (needs["galera_swarm_agent"], needs["swarm_monitoring"]) == (expected, expected)
+
+
+def test_a_public_port_makes_a_stack_without_tls_demand_it_after_the_site_uses_it(stacks: Stacks) -> None:
+    """The user's certificate lacks the name that the site would verify."""
+    own = {f"database.tls.{key}": value for key, value in OWN.items() if key != "clients"}
+    public = {**SITE, "loadBalancer.public": ["writer"], "database.tls.members": "none"}
+    before = stacks.deployed({**public, "database.tls.clients": "none"})
+    after = stacks.deployed({**public, **own, "database.tls.clients": None}, previous=before)
+    assert after.of_type(DEMAND)
+    assert json.loads(text(after, CONFIG, "wordpress-site-json"))["verifiesDatabase"] is False
