@@ -23,6 +23,9 @@ readonly crowded_file=$run_dir/crowded.cnf # poll.sh describes this file.
 # This file holds the count of consecutive failed SSTs and the time of the last (donor.sh).
 readonly sst_failures_file=$keep_dir/sst-failures
 readonly mark_file=$data_dir/galera-swarm-mark # state.sh describes this file.
+# A condition on the process list. DDL that waits for its turn is already replicated: KILL would cancel it on
+# this member alone.
+readonly may_be_killed="IFNULL(state, '') NOT LIKE '%isolation'"
 readonly health_port=9200 null_uuid=00000000-0000-0000-0000-000000000000
 readonly uuid_pattern='[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'
 

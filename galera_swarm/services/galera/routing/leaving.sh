@@ -66,7 +66,7 @@ kill_cut_sessions() {
 kill_balancer_sessions() { # CONDITION
     local kills
     kills=$(as_supervisor "SELECT CONCAT('KILL CONNECTION ', id, ';') FROM information_schema.processlist
-        WHERE $(host_condition "$(balancer_host_patterns)") AND $1" 4)
+        WHERE $(host_condition "$(balancer_host_patterns)") AND $may_be_killed AND $1" 4)
     [[ -z $kills ]] || as_supervisor "${kills%;}" 4
 }
 

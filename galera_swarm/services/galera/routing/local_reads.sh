@@ -60,6 +60,6 @@ kill_local_readers() {
     read -r _ since <"$local_reads_file" || return 0
     kills=$(as_supervisor "SET time_zone = SYSTEM, wsrep_dirty_reads = ON;
         SELECT CONCAT('KILL CONNECTION ', id, ';') FROM information_schema.processlist WHERE $(local_reader_condition)
-        AND id NOT IN (SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_started <= '$since')")
+        AND $may_be_killed AND id NOT IN (SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_started <= '$since')")
     [[ -z $kills ]] || as_supervisor "SET wsrep_dirty_reads = ON; ${kills%;}"
 }

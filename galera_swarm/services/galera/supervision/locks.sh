@@ -85,11 +85,11 @@ find_exceeded_limit() {
 }
 
 # The server does not show who holds the lock. Closing all sessions costs less than the restart that would
-# follow.
+# follow. This is `may_be_killed` for SHOW PROCESSLIST, which also works on a full disk.
 kill_lock_holders() { # [REASON]
     record_incident "Closed this member's client sessions ${1:-to unblock the cluster}"
     as_supervisor "$(as_supervisor 'SHOW PROCESSLIST' |
-        awk -F '\t' '$2 !~ /^(system user|event_scheduler|galera_swarm_monitor)$/ { print "KILL CONNECTION " $1 ";" }') DO 0"
+        awk -F '\t' '$2 !~ /^(system user|event_scheduler|galera_swarm_monitor)$/ && $7 !~ /isolation$/ { print "KILL CONNECTION " $1 ";" }') DO 0"
 }
 
 # ---- flow control ------------------------------------------------------------------------------------------

@@ -124,7 +124,7 @@ kill_largest_sessions() {
                     GREATEST(memory_used DIV 1024, $result) + $held_before AS size
                 FROM information_schema.processlist
                 WHERE user NOT IN ($own_accounts) AND id <> CONNECTION_ID() AND command NOT LIKE 'Binlog Dump%'
-                    AND (command <> 'Killed' OR @ended_at > NOW(3) - INTERVAL 2 SECOND)) sessions
+                    AND $may_be_killed AND (command <> 'Killed' OR @ended_at > NOW(3) - INTERVAL 2 SECOND)) sessions
                 WHERE size >= 1024 ORDER BY is_ending DESC, size DESC) DO
             IF client.is_ending THEN
                 SET freed = freed + client.size;
