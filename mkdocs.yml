@@ -14,8 +14,10 @@ validation:
   omitted_files: warn
   unrecognized_links: warn
   anchors: warn
-not_in_nav: |
-  /adr/0*.md
+# These are for contributors.
+exclude_docs: |
+  /adr/
+  /internals/
 nav:
   - Home: index.md
   - Tutorials:
@@ -83,8 +85,6 @@ nav:
       - reference/server-checks.md
       - reference/applications.md
       - reference/member.md
-      - reference/member-files.md
-      - reference/formats.md
       - reference/sizing.md
       - reference/large-databases.md
       - reference/versions.md
@@ -102,4 +102,3 @@ nav:
       - explanation/security.md
       - explanation/architecture.md
       - explanation/scope.md
-      - adr/README.md

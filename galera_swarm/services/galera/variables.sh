@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The global variables that the entrypoint's functions change while a member runs, each with its meaning and
 # its writer. These declarations assign nothing. A background job works on its own copy of the variables, so
-# processes communicate only through the state files (docs/reference/member-files.md).
+# processes communicate only through the state files (docs/internals/member-files.md).
 #
 # Constants are defined at the top of the file that they belong to. Bash also lets a function use the locals
 # of its callers; where the scripts rely on that, the function that owns the locals describes them.

@@ -13,5 +13,5 @@ def test_the_page_matches_the_scripts() -> None:
         path.read_text() for path in (ROOT / "galera_swarm/services/galera").rglob("*") if path.is_file()
     )
     used = set(re.findall(r'\$(?:run|keep)_dir"?/([\w-]+)(?![\w.-])', scripts)) - TEMPORARY
-    tables = (ROOT / "docs/reference/member-files.md").read_text().partition("## ")[2]
+    tables = (ROOT / "docs/internals/member-files.md").read_text().partition("## ")[2]
     assert set(re.findall(r"`([\w-]+)`", tables)) - {"lb-door"} == used
