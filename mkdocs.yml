@@ -55,6 +55,7 @@ nav:
       - how-to/project.md
       - how-to/pulumi.md
       - how-to/update.md
+      - how-to/upgrade-steps.md
       - how-to/team.md
       - how-to/homogeneous.md
       - how-to/percona.md
