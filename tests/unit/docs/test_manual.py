@@ -33,6 +33,12 @@ def test_every_alert_is_documented_and_has_a_runbook(alert: str) -> None:
     assert anchor in anchors(ROOT / page)
 
 
+def test_the_index_lists_every_page() -> None:
+    pages = {page.relative_to(DOCS).as_posix() for page in DOCS.glob("*/*.md")}
+    manual = {page for page in pages if not page.startswith(("adr/", "internals/"))}
+    assert manual - set(re.findall(r"\]\(([^)#]+)", (DOCS / "index.md").read_text())) == set()
+
+
 def test_the_manual_builds_without_warnings(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "mkdocs", "build", "--site-dir", str(tmp_path)]
     built = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
