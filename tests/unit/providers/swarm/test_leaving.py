@@ -30,10 +30,12 @@ def test_the_order_of_leaving(cloud: FakeCloud) -> None:
     assert servers[2].state == "inactive"
     assert changes_made(cloud) == [
         "1: lock",
+        "2: lock",
         "1: availability drain",
         "1: role worker",
         "3: swarm leave",
         "1: node rm --force",
+        "2: unlock",
         "1: unlock",
     ]
 
@@ -98,6 +100,17 @@ def test_the_lock_moves_on_when_its_server_has_left(cloud: FakeCloud) -> None:
     cloud.log.clear()
     leave(servers[1], servers)
     assert changes_made(cloud)[0] == "2: lock"
+
+
+def test_whoever_arrives_after_a_demotion_waits_for_its_end(cloud: FakeCloud) -> None:
+    _, servers = cloud.made(managers=3)
+    leave(servers[0], servers)
+    steps = changes_made(cloud)
+    cloud.log.clear()
+    leave(servers[1], servers)
+    lock = changes_made(cloud)[0]
+    assert steps.index(lock) < steps.index("2: role worker")
+    assert steps.index(lock.replace("lock", "unlock")) > steps.index("2: node rm --force")
 
 
 def test_a_dead_server_is_taken_out_from_outside(

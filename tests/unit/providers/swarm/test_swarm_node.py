@@ -210,7 +210,7 @@ def test_a_role_changes_in_place_under_the_lock(cloud: FakeCloud) -> None:
     as_manager, as_worker = (props(servers[2], servers, role=role) for role in ("manager", "worker"))
     SwarmNodeProvider().update(node.node_id, as_manager, as_worker)
     assert node.role == "worker"
-    assert cloud.commands("lock") == ["1: lock", "1: unlock"]
+    assert cloud.commands("lock") == ["1: lock", "2: lock", "2: unlock", "1: unlock"]
     SwarmNodeProvider().update(node.node_id, as_worker, as_manager)
     assert node.role == "manager"
 
