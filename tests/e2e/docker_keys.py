@@ -161,7 +161,7 @@ APART: Mapping[str, str] = {
     ),
     **{
         f"database.replicateFrom.{key}": "needs a source: services/test_standby.py"
-        for key in ("port", "databases", "authority")
+        for key in ("port", "databases")
     },
     "database.queryStatistics": "is switched on in a running stack: services/test_diagnosis.py",
     **{
