@@ -8,7 +8,11 @@ Modules and tests stay to the end: the collector of garbage does not go through 
 
 import gc
 import os
+import socket
+from collections.abc import Iterator
+from unittest import mock
 
+import pytest
 from hypothesis import settings
 
 from tests.memory import keep_temporary_files_in_memory
@@ -27,3 +31,18 @@ def pytest_collection_finish() -> None:
     """Run once all test modules are imported."""
     gc.freeze()
     gc.enable()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def only_loopback() -> Iterator[None]:
+    """Fail a test that dials another machine. The fakes' addresses may be somebody's real ones."""
+    real_connect = socket.socket.connect
+
+    def connect(self: socket.socket, address: tuple[str, int]) -> None:
+        is_tcp = self.family in {socket.AF_INET, socket.AF_INET6} and self.type == socket.SOCK_STREAM
+        if is_tcp and not address[0].startswith(("127.", "::1", "localhost")):
+            pytest.fail(f"a unit test connects to {address}")
+        real_connect(self, address)
+
+    with mock.patch.object(socket.socket, "connect", connect):
+        yield

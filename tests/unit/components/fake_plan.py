@@ -9,6 +9,7 @@ from unittest import mock
 import dill
 from pulumi.dynamic import DiffResult, ResourceProvider
 
+from providers.ssh import UnreachableError
 from tests.unit.components.fake_wire import opened
 
 Operation = Literal["create", "same", "update", "replace"]
@@ -76,7 +77,8 @@ def operation(
             return "replace"
         return "update" if differing else "same"
     olds = opened(prior.outputs)
-    found: DiffResult = provider.diff(prior.id, olds, dict(new))
+    with mock.patch("providers.galera.local_tables.connect", side_effect=UnreachableError("it is a fake")):
+        found: DiffResult = provider.diff(prior.id, olds, dict(new))
     if found.replaces:
         return "replace"
     return "update" if (differing if found.changes is None else found.changes) else "same"
