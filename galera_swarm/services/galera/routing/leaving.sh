@@ -99,7 +99,7 @@ all_checked_since() { # TIME
 
 # Returns 0 if every recent health check got 404, which means draining. The backup agent uses this before a
 # backup.
-all_notified() { ! recent_checks | grep -qv ' 404$'; }
+all_notified() { ! grep -qv ' 404$' < <(recent_checks); }
 
 # Closes the sessions of load balancers that announced a stop, so that their clients reconnect through
 # another. Later sessions stay, because a load balancer serves clients again while it waits for a transaction.
@@ -136,6 +136,7 @@ write_kill_login() { # FILE
     # root is denied on the extra port, so this tries the socket's spare connection.
     [[ ! -s $crowded_file ]] || as_mysql timeout 4 "$client" --defaults-file="$1" -e 'DO 0' 2>/dev/null ||
         sed -i '/^!include /d' "$1"
-    as_mysql timeout 4 "$client" --defaults-file="$1" --connect-timeout=2 -NBe 'SHOW GRANTS' 2>/dev/null |
-        grep -q 'CONNECTION[ _]ADMIN' || client_config "$1" root "$secrets_dir/galera_root_password"
+    grep -q 'CONNECTION[ _]ADMIN' \
+        < <(as_mysql timeout 4 "$client" --defaults-file="$1" --connect-timeout=2 -NBe 'SHOW GRANTS' 2>/dev/null) ||
+        client_config "$1" root "$secrets_dir/galera_root_password"
 }

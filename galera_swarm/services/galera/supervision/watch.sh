@@ -191,11 +191,11 @@ primary_has_restarted() {
 
 # A server that has left the group by itself (failed IST, inconsistency) keeps running and never rejoins.
 check_left_cluster() {
-    tail -c 65536 "$log_file" | grep -qF 'Shifting OPEN -> CLOSED' || return 0
+    grep -qF 'Shifting OPEN -> CLOSED' < <(tail -c 65536 "$log_file") || return 0
     record_lost_vote
     say "The server has left the cluster by itself; restarting it"
     # After a SHUTDOWN statement, allow time to flush pages.
-    stop_for_election "$(tail -c 65536 "$log_file" | grep -q 'Normal shutdown' || printf 10)"
+    stop_for_election "$(grep -q 'Normal shutdown' < <(tail -c 65536 "$log_file") || printf 10)"
 }
 
 # Restarts a server that was once Primary and has not answered SQL for a minute while a Primary component
