@@ -271,6 +271,7 @@ lint: venv ## check style, types, import layers, shell scripts and Dockerfiles
 	@$(VENV)/ruff format --check .
 	@$(VENV)/mypy
 	@$(VENV)/mypy --platform darwin --cache-dir .mypy_cache/darwin $(WORKSTATION:%=-p %)
+	@$(VENV)/mypy --python-version 3.11 --follow-imports skip --cache-dir .mypy_cache/agents -p galera_swarm.services
 	@$(VENV)/lint-imports
 	@$(SHELL_FILES) $(MEMBER_PARTS:%=':!%') | xargs -r $(VENV)/shellcheck galera_swarm/services/galera/bootstrap/stock.sh
 	@$(VENV)/shellcheck --check-sourced galera_swarm/services/galera/entrypoint
@@ -301,4 +302,4 @@ venv: python
 	@$(HERE)tools/setup --only venv --quiet
 
 python:
-	@command -v $(PYTHON) >/dev/null || { echo 'galera-swarm needs Python 3.11 or newer; to fix it:  apt-get install python3 python3-venv' >&2; exit 1; }
+	@command -v $(PYTHON) >/dev/null || { echo 'galera-swarm needs Python 3.15 or newer; to fix it, install it from https://www.python.org/downloads/' >&2; exit 1; }

@@ -1,7 +1,5 @@
 """Hatchling's build hooks, which put only the repository's own files into a wheel."""
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from pathlib import Path

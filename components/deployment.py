@@ -90,7 +90,7 @@ class Deployment(Infrastructure):
     database: DatabaseAccess
 
     @classmethod
-    def of(cls, infra: Infrastructure, database: DatabaseAccess) -> "Deployment":
+    def of(cls, infra: Infrastructure, database: DatabaseAccess) -> Deployment:
         """Extend `infra`. Its cached CA and images are kept, because they cannot be declared twice."""
         deployment = cls(
             database=database, **{field.name: getattr(infra, field.name) for field in fields(infra)}

@@ -10,7 +10,7 @@ import functools
 import hashlib
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 import pulumi
 from pulumi_command import remote
@@ -25,8 +25,6 @@ from providers.ssh import Login, SshInputs
 from providers.ssh.key_server import serve_keys
 from providers.ssh.tunnel import local_port
 from providers.topology import ServerIdentity, TopologyGuard
-
-T = TypeVar("T")
 
 
 def existing_fleet(settings: Settings) -> Fleet:
@@ -67,7 +65,7 @@ class _Listed:
         self.names = list(self._entries)
         self.survey: pulumi.Output[Survey] = pulumi.Output.from_input(self._surveyed())
 
-    def of(self, name: str, read: Callable[[Surveyed], pulumi.Input[T]]) -> pulumi.Output[T]:
+    def of[T](self, name: str, read: Callable[[Surveyed], pulumi.Input[T]]) -> pulumi.Output[T]:
         """Return an output read from one server's survey; unknown in a preview until its address is known."""
         found = self.survey
         if name in self._pending:

@@ -1,7 +1,5 @@
 """Makes a command behave like the usual Unix tools in any locale, on a closed pipe and on a full disk."""
 
-from __future__ import annotations
-
 import codecs
 import errno
 import io

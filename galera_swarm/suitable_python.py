@@ -8,9 +8,8 @@ import shutil
 import subprocess
 import sys
 
-MINIMUM = (3, 11)
-#: The newest Python for which the pinned packages are known to have wheels.
-NEWEST_KNOWN = (3, 14)
+#: Also the only Python for which the pinned packages are known to have wheels.
+MINIMUM = (3, 15)
 _NEWEST_MINOR = 40
 
 
@@ -23,9 +22,9 @@ def suitable() -> str:
 
 def for_packages() -> str:
     """Return the Python for a new `.venv`: this one, unless it is too new and PATH has a suitable one."""
-    if sys.version_info[:2] <= NEWEST_KNOWN:
+    if sys.version_info[:2] <= MINIMUM:
         return sys.executable
-    return _on_path(NEWEST_KNOWN[1]) or sys.executable
+    return _on_path(MINIMUM[1]) or sys.executable
 
 
 def _on_path(newest_minor: int) -> str:
@@ -47,7 +46,7 @@ def require() -> str:
         sys.exit(
             "galera-swarm needs Python " + wanted + " or newer; python3 is " + present + ", and there is no"
             " newer python3.N on PATH\n"
-            "  to fix it:  apt-get install python" + wanted + " python" + wanted + "-venv"
+            "  to fix it:  put python" + wanted + " on PATH, from https://www.python.org/downloads/"
         )
     return found
 

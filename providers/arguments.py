@@ -3,12 +3,10 @@
 import inspect
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import fields
-from typing import Any, ClassVar, Generic, TypeVar
+from typing import Any, ClassVar
 
 import pulumi
 from pulumi.dynamic import Resource, ResourceProvider
-
-Args = TypeVar("Args")
 
 
 def inputs_of(args: type) -> tuple[str, ...]:
@@ -39,7 +37,7 @@ def props_of(args: Any, resource: type[Resource], *secrets: str) -> dict[str, An
     return {**props, **hidden, **dict.fromkeys(outputs)}
 
 
-class ResourceOf(Resource, Generic[Args]):
+class ResourceOf[Args](Resource):
     """A resource whose inputs are the fields of `Args`. A subclass sets PROVIDER and annotates outputs."""
 
     PROVIDER: ClassVar[type[ResourceProvider]]

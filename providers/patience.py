@@ -4,7 +4,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 #: Seconds without progress allowed for a service that has to transfer or recover data.
 DATA_SECONDS = 900
@@ -17,8 +17,6 @@ FIRST_PAUSE_SECONDS = 0.3
 LONGEST_PAUSE_SECONDS = 2.0
 #: Seconds between two lines of progress.
 REPORT_SECONDS = 10.0
-
-Found = TypeVar("Found")
 
 
 @dataclass(frozen=True)
@@ -37,11 +35,11 @@ class Patience:
         self._seen: dict[str, object] = {}
 
     @classmethod
-    def of(cls, props: Mapping[str, Any]) -> "Patience":
+    def of(cls, props: Mapping[str, Any]) -> Patience:
         """Takes the timeout from a resource's input `timeout_seconds`."""
         return cls(float(props.get("timeout_seconds", DATA_SECONDS)))
 
-    def until(
+    def until[Found](
         self,
         poll: Callable[[], Found | NotYet],
         *,

@@ -16,7 +16,7 @@ from typing import Any, ClassVar
 import pulumi
 from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import Args, ResourceOf, props_of
+from providers.arguments import ResourceOf, props_of
 from providers.patience import NotYet, Patience
 from providers.stateless import RepeatedProvider, StatelessProvider, without_provider
 
@@ -148,7 +148,7 @@ class CopiesCheckProvider(RepeatedProvider):
             raise self.ERROR(message)
 
 
-class RestartCheck(ResourceOf[Args]):
+class RestartCheck[Args](ResourceOf[Args]):
     """A resource with one of these providers, which a service waits for before it changes."""
 
     def __init__(self, name: str, args: Args, opts: pulumi.ResourceOptions | None = None) -> None:

@@ -38,7 +38,7 @@ class Namespaces:
         """Opens ports on every address there."""
         self.start(where, LISTEN, *ports)
 
-    def start(self, where: str, program: str, *arguments: object) -> "subprocess.Popen[str]":
+    def start(self, where: str, program: str, *arguments: object) -> subprocess.Popen[str]:
         """Start a Python program in a namespace, and wait until it prints `ready`."""
         command = [*self._enter(where), sys.executable, "-ISc", program, *map(str, arguments)]
         begun = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
@@ -47,7 +47,7 @@ class Namespaces:
         assert begun.stdout.readline() == "ready\n"
         return begun
 
-    def run(self, where: str, command: str) -> "subprocess.CompletedProcess[str]":
+    def run(self, where: str, command: str) -> subprocess.CompletedProcess[str]:
         """Return a shell command in one namespace."""
         return subprocess.run(
             [*self._enter(where), "sh", "-euc", command],

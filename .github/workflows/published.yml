@@ -30,6 +30,14 @@ jobs:
           fetch-depth: 0 # tests read earlier releases
           persist-credentials: false
 
+      - uses: actions/setup-python@v6
+        id: python
+        with:
+          python-version: "3.15"
+
+      - name: Put that Python on root's PATH
+        run: ln -s '${{ steps.python.outputs.python-path }}' /usr/bin/python3.15
+
       - name: Set up, and require that nothing was built in place of a download
         run: |
           make setup

@@ -14,7 +14,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TypeVar
 
 import pymysql
 
@@ -56,7 +55,6 @@ UNIT = "a second"
 OURS, THEIRS = "through the writer's port", "as shipped upstream, through a load balancer"
 DIRECT = "at the member itself"
 LAZY = "with innodb_flush_log_at_trx_commit=2"
-_Found = TypeVar("_Found")
 
 
 @dataclass(frozen=True)
@@ -198,7 +196,7 @@ def _measured(setup: Setup) -> Turn:
     return _attempted(turn, setup)
 
 
-def _attempted(measure: Callable[[], _Found], *setups: Setup) -> _Found:
+def _attempted[Found](measure: Callable[[], Found], *setups: Setup) -> Found:
     """Measures with retries, since members of an overloaded machine lose each other and drop clients."""
     reason = SysbenchError("not measured")
     for _ in range(ATTEMPTS):
@@ -218,7 +216,7 @@ def _await_access(setup: Setup) -> None:
 def _answers(access: Access) -> bool:
     try:
         ask(Endpoint("", access.host, access.port), access.password, "SELECT 1", user=ACCOUNT)
-    except (pymysql.Error, OSError):
+    except pymysql.Error, OSError:
         return False
     return True
 

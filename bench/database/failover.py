@@ -45,7 +45,7 @@ class Site:
         self.members.await_lifelines(*NUMBERS)
         return int(self.balancers.agreed().removeprefix("galera-"))
 
-    def pause_of(self, failure: Callable[["Site", int], None]) -> float:
+    def pause_of(self, failure: Callable[[Site, int], None]) -> float:
         """Return the longest write pause from a failure until the cluster is whole again."""
         writer = self.writer()
         self.ledger.await_writes()

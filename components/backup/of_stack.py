@@ -84,8 +84,8 @@ def _dependencies(
 
 def _export_last_outputs(deployed: pulumi.StackReference) -> None:
     """Keep the repository's location and password while backups are disabled, so that it stays readable."""
-    former = deployed.get_output("backup").apply(lambda last: {**last, "agents": []} if last else None)
-    pulumi.export("backup", former)
+    former = deployed.get_output("backup")
+    pulumi.export("backup", former.apply(lambda last: {**last, "agents": []} if last else None))
     pulumi.export("backupPassword", deployed.get_output("backupPassword"))
 
 

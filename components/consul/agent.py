@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from typing import cast
 
 import pulumi
 
@@ -83,7 +84,7 @@ class ConsulAgent(pulumi.ComponentResource):
         super().__init__("galera-swarm:consul:Agent", name, None, opts)
         self._name, self._args, self._host = name, args, host
         self._is_server = host in args.servers
-        before = list(opts.depends_on or ()) if opts else []  # type: ignore[arg-type]
+        before = cast("Sequence[pulumi.Resource]", (opts and opts.depends_on) or ())
         self._child = pulumi.ResourceOptions(parent=self)
         volume = self._volume()
         service = self._service([*host.ready, volume, *before])

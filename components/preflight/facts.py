@@ -59,7 +59,7 @@ class Facts:
     reported: Mapping[str, Sequence[str]]
 
     @classmethod
-    def parse(cls, output: str) -> "Facts":
+    def parse(cls, output: str) -> Facts:
         """Parse the script's output."""
         reported: dict[str, list[str]] = {}
         for line in output.splitlines():

@@ -67,7 +67,7 @@ def _refused(server: Contact, images: Sequence[str], settings: Settings) -> list
                 continue
             if unreachable.issuperset(urls) or _has_login(server.session, registry):
                 continue  # `reach.registries` reports the former
-        except (SshError, ValueError):
+        except SshError, ValueError:
             continue
         why = (f"{url} {'is unreachable' if url in unreachable else 'does not have it'}" for url in urls)
         found.append((image, ", and ".join(why)))

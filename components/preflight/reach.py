@@ -8,7 +8,6 @@ probes print `blocked PEER PORT`, `too-large PEER` (only small pings pass), `no-
 import shlex
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import TypeVar
 from urllib.parse import urlsplit
 
 from components.host.script import shell
@@ -23,10 +22,9 @@ _SWARM_PORTS = (2377, 7946)
 #: A closed port in every container: the refusal shows that TCP works, and no service logs the attempt.
 _CLOSED_PORT = 9
 _SECONDS = 60.0
-T = TypeVar("T")
 
 
-def for_each(servers: Sequence[T], work: Callable[[T], Sequence[Finding]]) -> list[Finding]:
+def for_each[T](servers: Sequence[T], work: Callable[[T], Sequence[Finding]]) -> list[Finding]:
     """Return the findings of all servers, in their order; the work runs in parallel."""
     with ThreadPoolExecutor(max_workers=max(1, len(servers))) as pool:
         return [finding for found in pool.map(work, servers) for finding in found]

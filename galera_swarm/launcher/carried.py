@@ -4,8 +4,6 @@ In a clone they are the files that git tracks, so that local files never get int
 wheel or an archive has no local files, so everything is taken except what .gitignore names.
 """
 
-from __future__ import annotations
-
 import fnmatch
 import os
 import re

@@ -5,8 +5,6 @@ version that the project has. A thin project pins that version as a wheel, and a
 files.
 """
 
-from __future__ import annotations
-
 import inspect
 import os
 import subprocess

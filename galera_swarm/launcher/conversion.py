@@ -5,8 +5,6 @@ change. The `Record` has the digests of the unedited files, and a `Renewal` is t
 write and remove.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import shutil
 from pathlib import Path

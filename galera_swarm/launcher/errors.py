@@ -1,7 +1,5 @@
 """The error of the installed `galera-swarm` command, which prints it without a traceback."""
 
-from __future__ import annotations
-
 
 class CommandError(Exception):
     """A command failed. `remedy` is a command line that fixes the problem, if there is one."""

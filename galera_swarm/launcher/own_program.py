@@ -3,8 +3,6 @@
 They run in the program's Python, so that they have the version that deploys the stack.
 """
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import re

@@ -4,8 +4,6 @@ Installers do not keep the wheel that they installed, so it is built from the in
 released wheel, it requires the exact versions of the program's packages.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import io
@@ -91,7 +89,7 @@ def _metadata(version: str, requirements: str, files: Mapping[str, File]) -> dic
     needs = re.findall(r"^[\w-]+==\S+", requirements, re.MULTILINE)
     texts = {
         "METADATA": f"Metadata-Version: 2.1\nName: galera-swarm\nVersion: {version}\n"
-        + "Requires-Python: >=3.11\n"
+        + "Requires-Python: >=3.15\n"
         + "".join(f"Requires-Dist: {need}\n" for need in needs),
         "WHEEL": "Wheel-Version: 1.0\nGenerator: galera-swarm\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
         "entry_points.txt": "[console_scripts]\ngalera-swarm = galera_swarm.launcher.command_line:main\n",

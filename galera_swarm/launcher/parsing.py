@@ -3,14 +3,12 @@
 They refuse every word that click would ignore or misread, and break no word of the help.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from difflib import get_close_matches
-from itertools import groupby
+from itertools import groupby, pairwise
 from typing import Any
 
 import click
@@ -112,7 +110,7 @@ class Strict(click.Command):
     def read(self, words: Sequence[str]) -> dict[str, Any]:
         """Return the values, in declared order. Raises click.UsageError, and SystemExit after `--help`."""
         words = ["\0" * bool(_DASHED_VALUE.match(word)) + word for word in words]
-        for flag, value in zip(words, words[1:]):
+        for flag, value in pairwise(words):
             if flag == "--" or (self.passes_on and flag[:1] != "-"):
                 break
             if flag in self.flags and self.flags[flag].takes_value and re.match("-.", value):

@@ -5,8 +5,6 @@ manual and `tools/` are unpacked into `.tools/galera-swarm`, since they are need
 project's `tools/run` imports this module straight from the wheel, so it reads no file of its own package.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import os
@@ -114,7 +112,7 @@ def contents(wheel: Path) -> dict[str, File]:
     except FileNotFoundError as error:
         message = f"the pinned version is missing: {wheel} has to be committed with the project"
         raise CommandError(message, remedy) from error
-    except (zipfile.BadZipFile, zlib.error, EOFError):
+    except zipfile.BadZipFile, zlib.error, EOFError:
         files = {}
     if wheel_name(version_of(wheel.name), files) != wheel.name or any(".." in p.split("/") for p in files):
         message = f"{wheel} is damaged: its content does not match the digest in its name"

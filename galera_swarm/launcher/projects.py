@@ -4,8 +4,6 @@ A thin project pins the program as a wheel; a copied project contains its files.
 version and the digests of its unedited files. A `Renewal` is the plan of what happens to each file.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re
@@ -201,7 +199,7 @@ def _refuse_during_deployment(project: Path) -> None:
         try:
             holder = json.loads(lock.read_text())
             pid, host = int(holder["pid"]), holder["hostname"]
-        except (FileNotFoundError, ValueError, KeyError):
+        except FileNotFoundError, ValueError, KeyError:
             # It was released meanwhile, or its writer was killed.
             continue
         if host != socket.gethostname() or not _is_engine(pid):

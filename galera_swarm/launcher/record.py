@@ -4,8 +4,6 @@
 anyone who clones it can update it. A thin project pins the program as a wheel; a copied project contains it.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ The project's `Record` has the digests of the files as they were written, so a u
 the end it has each file's old and new digest, so that the next run can finish an interrupted one.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import enum
 import os

@@ -3,8 +3,6 @@
 A thin project does not contain the program. Its requirements.txt names (pins) a wheel that does.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

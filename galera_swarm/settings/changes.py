@@ -5,8 +5,9 @@ The record is JSON of the form `{"servers.count": [DIGEST, SHOWN_VALUE]}`, and i
 
 import hashlib
 import json
-import os
+import operator
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import takewhile
 from typing import Any
 
 from pydantic import SecretStr
@@ -68,7 +69,8 @@ def _change(was: str, now: str) -> str:
     """Describe a change. Of a long value, such as `database.myCnf`, show where it begins to differ."""
     if now == "[secret]" and was != "(not set)":
         was = now
-    start = max(0, len(os.path.commonprefix([was, now])) - 40)  # noqa: RUF071 - texts, not paths
+    same = takewhile(bool, map(operator.eq, was, now, strict=False))
+    start = max(0, sum(same) - 40)
     end = start + 120
     return " → ".join(
         "…" * (start > 0) + version[start:end] + "…" * (len(version) > end) for version in (was, now)

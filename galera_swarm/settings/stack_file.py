@@ -38,7 +38,7 @@ def _matches(written: Any, value: Any) -> bool:
     if isinstance(written, dict) and isinstance(value, dict):
         return all(_matches(written.get(key), value.get(key)) for key in {*written, *value})
     if isinstance(written, list) and isinstance(value, list):
-        return len(written) == len(value) and all(map(_matches, written, value))
+        return len(written) == len(value) and all(map(_matches, written, value, strict=True))
     return written == value or (written, value) == (None, "")
 
 

@@ -64,10 +64,7 @@ PROJECT = project_name((ROOT / "Pulumi.yaml").read_text("utf-8-sig"))
 
 
 def pinned(package: str) -> str:
-    """Return the version that requirements.txt pins for a Python package.
-
-    Pulumi and its plugins follow it.
-    """
+    """Return the version that requirements.txt pins for a Python package."""
     text = REQUIREMENTS[0].read_text()
     found = re.search(rf"^{re.escape(package)}==(\S+)$", text, re.MULTILINE)
     if found is None:
@@ -77,8 +74,9 @@ def pinned(package: str) -> str:
 
 
 def engine_version() -> str:
-    """Return the version of the Pulumi CLI, which is that of the Python SDK."""
-    return pinned("pulumi")
+    """Return the version of the Pulumi CLI."""
+    module = (SOURCE / "tools" / "engine" / "go.mod").read_text()
+    return module.partition("github.com/pulumi/pulumi/pkg/v3 v")[2].split()[0]
 
 
 def plugin_versions() -> dict[str, str]:

@@ -260,5 +260,5 @@ def _login() -> str:
     credentials = _user_home() / "credentials.json"
     try:
         return str(json.loads(credentials.read_text()).get("current") or "")
-    except (OSError, json.JSONDecodeError):
+    except OSError, json.JSONDecodeError:
         return ""

@@ -68,7 +68,7 @@ class Nodes:
         self.unreachable: set[str] = set()
         """The subset of `silent` whose server is unreachable."""
 
-    def __enter__(self) -> "Nodes":
+    def __enter__(self) -> Nodes:
         return self
 
     def __exit__(self, *_: object) -> None:

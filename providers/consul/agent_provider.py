@@ -95,7 +95,7 @@ class WorkingAgentProvider(RepeatedProvider):
                 Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_PATIENCE_SECONDS
             ) as server:
                 state = _state(Api(server, whole(props, "http_port")), props)
-        except (SshError, NoAnswerError):
+        except SshError, NoAnswerError:
             state = "unreachable"
         return self.found(id_, {**props, "state": state})
 

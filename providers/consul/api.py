@@ -51,7 +51,7 @@ class Api:
         """Return the name of the agent's server."""
         return self._server.name
 
-    def with_token(self, token: str) -> "Api":
+    def with_token(self, token: str) -> Api:
         """Return a client for the same agent with another token."""
         return Api(self._server, self._port, token)
 

@@ -93,7 +93,7 @@ def _has_left(props: Mapping[str, Any]) -> bool:
     try:
         with any_agent(others, whole(props, "http_port"), str(props["token"])) as api:
             return any(own not in api.peers() for _ in Patience(LEAVE_SECONDS).pauses())
-    except (ConsulError, SshError):
+    except ConsulError, SshError:
         # No server is left to count votes: all of Consul is being removed, or is down.
         return True
 

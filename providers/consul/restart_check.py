@@ -56,7 +56,7 @@ class ServerRestartCheckProvider(RestartCheckProvider):
             with connect(Target.from_inputs(props["ssh"]), deadline_seconds=SERVER_SECONDS) as server:
                 api = Api(server, whole(props, "http_port"), str(props["token"]))
                 seen = voters(api) if api.leader() else None
-        except (SshError, NoAnswerError):
+        except SshError, NoAnswerError:
             return None
         if not seen:
             return None

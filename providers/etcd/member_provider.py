@@ -75,7 +75,7 @@ class EtcdMemberProvider(StatelessProvider):
         try:
             with connect(Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_SECONDS) as server:
                 status = member_status(server, str(props["name"]))
-        except (SshError, EtcdError):
+        except SshError, EtcdError:
             status = None
         return self.found(id_, {**props, **(_outputs(status) if status else {"state": "Unreachable"})})
 

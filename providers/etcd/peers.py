@@ -63,7 +63,7 @@ def _is_voter(peer: Mapping[str, Any]) -> bool:
     try:
         with connect(Target.from_inputs(peer["ssh"]), deadline_seconds=PEER_SECONDS) as session:
             status = member_status(session, str(peer["name"]))
-    except (SshError, EtcdError):
+    except SshError, EtcdError:
         return False
     return status is not None and not status.is_learner
 

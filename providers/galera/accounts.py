@@ -30,7 +30,7 @@ POLICY_ADVICE = (
 )
 
 
-def stored_password(connection: "SqlConnection", user: str, host: str) -> str | None:
+def stored_password(connection: SqlConnection, user: str, host: str) -> str | None:
     """Return the account's password hash, or None if there is no such account."""
     found = rows(connection, _SELECT, user, host)
     return _text(found[0][0]) if found else None
@@ -41,7 +41,7 @@ def is_password(password: str, stored: str) -> bool:
     return stored == password_hash(password) or is_form_of(password, stored)
 
 
-def further_hashes(connection: "SqlConnection", user: str, host: str) -> list[str]:
+def further_hashes(connection: SqlConnection, user: str, host: str) -> list[str]:
     """Return the hashes of the passwords that an existing account accepts after its first; MySQL has none."""
     if not is_mariadb(connection):
         return []
@@ -49,7 +49,7 @@ def further_hashes(connection: "SqlConnection", user: str, host: str) -> list[st
     return re.findall(r"mysql_native_password USING '(\*[0-9A-F]{40})'", created)[1:]
 
 
-def restrictions(connection: "SqlConnection", user: str, host: str) -> tuple[bool, int]:
+def restrictions(connection: SqlConnection, user: str, host: str) -> tuple[bool, int]:
     """Return whether an existing account requires TLS, and its connection limit; 0 is none."""
     statement = "SELECT ssl_type, max_user_connections FROM mysql.user WHERE User = %s AND Host = %s"
     ((tls, limit),) = rows(connection, statement, user, host)
@@ -57,7 +57,7 @@ def restrictions(connection: "SqlConnection", user: str, host: str) -> tuple[boo
 
 
 def set_password(
-    connection: "SqlConnection", user: str, host: str, password: str, previous: str | None = None
+    connection: SqlConnection, user: str, host: str, password: str, previous: str | None = None
 ) -> None:
     """Create the account if it is missing, and replace all its passwords in one statement.
 
@@ -76,7 +76,7 @@ def set_password(
 
 
 def create_if_missing(
-    connection: "SqlConnection", user: str, host: str, passwords: tuple[str, str | None], clauses: str
+    connection: SqlConnection, user: str, host: str, passwords: tuple[str, str | None], clauses: str
 ) -> None:
     """Create the account in one statement, so that members which have the account keep it as it is.
 
@@ -89,14 +89,14 @@ def create_if_missing(
     rows(connection, f"CREATE USER IF NOT EXISTS %s@%s {form} {clauses}".strip(), user, host, *hashes)
 
 
-def set_passwords(connection: "SqlConnection", accounts: Sequence[tuple[object, ...]], password: str) -> None:
+def set_passwords(connection: SqlConnection, accounts: Sequence[tuple[object, ...]], password: str) -> None:
     """Set the password of existing accounts, all in one statement."""
     form, secret = _prepare(connection, password)
     values = [value for user, host in accounts for value in (_text(user), _text(host), secret)]
     rows(connection, "ALTER USER " + ", ".join([f"%s@%s {form}"] * len(accounts)), *values)
 
 
-def _prepare(connection: "SqlConnection", password: str) -> tuple[str, str]:
+def _prepare(connection: SqlConnection, password: str) -> tuple[str, str]:
     """Return the IDENTIFIED clause and its hash. Also keeps this session out of the slow log."""
     if not is_mariadb(connection):  # MySQL masks it
         return _MYSQL, stored_form(password)
@@ -108,7 +108,7 @@ def _prepare(connection: "SqlConnection", password: str) -> tuple[str, str]:
     return _MARIADB, password_hash(password)
 
 
-def is_mariadb(connection: "SqlConnection") -> bool:
+def is_mariadb(connection: SqlConnection) -> bool:
     """Return whether the version looks like "10.11.6-MariaDB-0+deb12u1", as opposed to "8.0.43-34.1"."""
     return "mariadb" in _text(rows(connection, "SELECT VERSION()")[0][0]).lower()
 

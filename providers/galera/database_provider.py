@@ -90,7 +90,7 @@ class DatabaseProvider(RepeatedProvider):
         name = identifier(str(props["database"]))
         form = f"CHARACTER SET {props['charset']} COLLATE {props['collation']}"
 
-        def define(connection: "SqlConnection") -> None:
+        def define(connection: SqlConnection) -> None:
             # Even for an existing database, this DDL deadlocks with a session that writes under LOCK TABLES.
             if not rows(connection, _SELECT, str(props["database"])):
                 rows(connection, f"CREATE DATABASE IF NOT EXISTS {name} {form}")

@@ -42,7 +42,7 @@ class _Object(NamedTuple):
 Step = tuple[str | bytes, *tuple[str, ...]]
 
 
-def plan_handover(connection: "SqlConnection", user: str, former_host: str, host: str) -> list[Step]:
+def plan_handover(connection: SqlConnection, user: str, former_host: str, host: str) -> list[Step]:
     """Return the statements that make user@host the definer in place of user@former_host.
 
     Raises GaleraError if an object cannot be replaced exactly and in one statement, as none can on MySQL.
@@ -63,7 +63,7 @@ def plan_handover(connection: "SqlConnection", user: str, former_host: str, host
     return [step for steps in plans.values() for step in steps]
 
 
-def _replacing(connection: "SqlConnection", found: _Object, definer: str) -> list[Step]:
+def _replacing(connection: SqlConnection, found: _Object, definer: str) -> list[Step]:
     """Return how to give an object another definer; empty if anything else about it would change."""
     use, name = f"USE {identifier(found.database)}", identifier(found.name)
     if found.kind == "EVENT":
@@ -96,7 +96,7 @@ def _replacing(connection: "SqlConnection", found: _Object, definer: str) -> lis
     return [(use,), (settings, mode.decode(), charset.decode(), collation.decode()), (create,), back]
 
 
-def _next_trigger(connection: "SqlConnection", name: str) -> str:
+def _next_trigger(connection: SqlConnection, name: str) -> str:
     """Return the trigger that fires after this one, which would otherwise move to the end; empty if none."""
     occasions = {trigger: occasion for trigger, *occasion in rows(connection, _TRIGGERS)}
     alike = [trigger for trigger, occasion in occasions.items() if occasion == occasions[name]]

@@ -149,7 +149,7 @@ def awaits_upgrade(
     return sorted(missing) if missing and missing == older else []
 
 
-def sql_view(connection: "SqlConnection") -> SqlView:
+def sql_view(connection: SqlConnection) -> SqlView:
     """Return the member's wsrep status. Works even before the member accepts queries."""
     names = ", ".join(f"'{name}'" for name in _STATUS)
     status = values(connection, f"SHOW GLOBAL STATUS WHERE Variable_name IN ({names})")

@@ -26,7 +26,7 @@ _NAMED = 5
 
 
 def keep_objects_working(
-    connection: "SqlConnection", account: str, has: Grants, revoked: Grants, wanted: Grants
+    connection: SqlConnection, account: str, has: Grants, revoked: Grants, wanted: Grants
 ) -> None:
     """Raise GaleraError if the account would lose the privilege for a view, trigger or event that it defines.
 
@@ -55,7 +55,7 @@ def keep_objects_working(
 
 
 def _endangered(
-    connection: "SqlConnection", account: str, has: Grants, revoked: Grants, wanted: Grants
+    connection: SqlConnection, account: str, has: Grants, revoked: Grants, wanted: Grants
 ) -> Iterator[tuple[str, str, str]]:
     """Yield the lost privilege, the object's title, and the narrowest wanted grant that covers the object."""
     for privilege, (kind, query) in _OBJECTS.items():

@@ -47,7 +47,7 @@ class RootAccountProvider(StatelessProvider):
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         """Set the new password on every root account. Raises GaleraError if neither password is accepted."""
 
-        def change(connection: "SqlConnection") -> None:
+        def change(connection: SqlConnection) -> None:
             _grant_session_kill(connection)
             accounts = rows(connection, "SELECT User, Host FROM mysql.user WHERE User = 'root'")
             set_passwords(connection, accounts, str(_news["root_password"]))
@@ -70,7 +70,7 @@ class RootAccountProvider(StatelessProvider):
             raise GaleraError(message) from exc
 
 
-def _grant_session_kill(connection: "SqlConnection") -> None:
+def _grant_session_kill(connection: SqlConnection) -> None:
     """Let the account `mysql` kill sessions, which members with the old password need during a rotation.
 
     The initial bootstrap grants these privileges (services/galera/server/flavor.sh); older releases did not.

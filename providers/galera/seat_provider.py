@@ -208,7 +208,7 @@ def _any_survivor(props: Mapping[str, Any]) -> SqlView | None:
                 sql(server, whole(props, "port"), str(props["password"])) as connection,
             ):
                 view = sql_view(connection)
-        except (SshError, GaleraError):
+        except SshError, GaleraError:
             continue
         if view.component == "Primary":
             return view

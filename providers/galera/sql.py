@@ -62,7 +62,7 @@ def sql(
     host: str = "127.0.0.1",
     seconds: float | None = None,
     writes: bool = False,
-) -> Iterator["SqlConnection"]:
+) -> Iterator[SqlConnection]:
     """Yield a connection to the member on this server, closed at the end of the block.
 
     authority: the CA certificate that verifies the member before it receives a password; by default the one
@@ -75,7 +75,7 @@ def sql(
     """
     import pymysql
 
-    def channel() -> "paramiko.Channel":
+    def channel() -> paramiko.Channel:
         return server.open_channel(host, port, seconds) if seconds else server.open_channel(host, port)
 
     connection = _client(user, password, authority or verified_by(server), for_scripts, seconds)
@@ -96,14 +96,14 @@ def sql(
             connection._force_close()  # type: ignore[attr-defined]
 
 
-def is_read_only(connection: "SqlConnection") -> bool:
+def is_read_only(connection: SqlConnection) -> bool:
     """Return whether the whole cluster is read-only (services/galera/server/read_only.sh)."""
     return bool(rows(connection, "SHOW TABLES FROM mysql LIKE 'galera_swarm_read_only'"))
 
 
 def _client(
     user: str, password: str, authority: str | None, for_scripts: bool, seconds: float | None
-) -> "SqlConnection":
+) -> SqlConnection:
     """Return a client that is not connected yet. authority: empty for TLS if offered, and None for no TLS."""
     # Imported late, since a run without changes executes no SQL.
     import pymysql
@@ -132,13 +132,13 @@ def _client(
     return client
 
 
-def _connect(connection: "SqlConnection", channel: "paramiko.Channel") -> None:
+def _connect(connection: SqlConnection, channel: paramiko.Channel) -> None:
     channel.settimeout(10.0)
     connection.connect(cast("socket.socket", channel))
 
 
 @contextmanager
-def any_member(props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterator["SqlConnection"]:
+def any_member(props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterator[SqlConnection]:
     """Yield a connection to the first member that is ready for queries.
 
     props: a resource's `members` (SSH inputs), `port` and `root_password`.
@@ -181,7 +181,7 @@ def any_member(props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterato
 def execute(
     props: Mapping[str, Any],
     who: str,
-    statements: Callable[["SqlConnection"], object],
+    statements: Callable[[SqlConnection], object],
     *,
     or_its_own: bool = False,
 ) -> None:
@@ -218,14 +218,14 @@ def _accepted_password(server: Session, port: int, password: str) -> str:
         return own.stdout.rstrip("\n") if own.ok else password
 
 
-def rows(connection: "SqlConnection", statement: str | bytes, *args: object) -> list[tuple[Any, ...]]:
+def rows(connection: SqlConnection, statement: str | bytes, *args: object) -> list[tuple[Any, ...]]:
     """Return all rows of one statement; arguments are escaped by the client."""
     with connection.cursor() as cursor:
         cursor.execute(statement, args or None)
         return [tuple(row) for row in cursor.fetchall()]
 
 
-def values(connection: "SqlConnection", statement: str) -> dict[str, str]:
+def values(connection: SqlConnection, statement: str) -> dict[str, str]:
     """Return a two-column result, such as that of SHOW STATUS, as a dictionary."""
     return {str(row[0]): str(row[1]) for row in rows(connection, statement)}
 

@@ -88,7 +88,7 @@ class SyncedMemberProvider(StatelessProvider):
                 sql(server, whole(props, "port"), str(props["password"])) as connection,
             ):
                 seen = _outputs(sql_view(connection))
-        except (SshError, GaleraError):
+        except SshError, GaleraError:
             seen = {"state": "Unreachable", "size": 0}
         return self.found(id_, {**props, **seen, "triggers": _triggers_now(props)})
 
@@ -126,7 +126,7 @@ def _triggers_now(props: Mapping[str, Any]) -> list[Any]:
     try:
         # The program itself changes a shared service's spec with each member, so that is no drift.
         seen = "" if props.get("node_id") else _spec_now(props)
-    except (SshError, SwarmError):
+    except SshError, SwarmError:
         seen = ""
     was = str(props.get("spec") or "")
     return [*recorded, f"{ALTERED}{seen}"] if seen and was and seen != was else recorded

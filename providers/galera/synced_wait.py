@@ -24,7 +24,7 @@ from providers.galera.member_view import (
 from providers.galera.rolled_member import RolledMember
 from providers.galera.sql import NoSqlError, SqlDeniedError, sql
 from providers.galera.work import recent_work
-from providers.patience import Found, NotYet, Patience, size_text
+from providers.patience import NotYet, Patience, size_text
 from providers.ssh import Session, SshError, Target, connect
 from providers.stateless import whole
 from providers.swarm.docker_view import local_swarm
@@ -75,7 +75,7 @@ class SyncedWait:
     def until_synced(self) -> SqlView:
         return self._until(self._poll, "not Synced")
 
-    def _until(self, poll: Callable[[], Found | NotYet], problem: str) -> Found:
+    def _until[Found](self, poll: Callable[[], Found | NotYet], problem: str) -> Found:
         def fail(reason: str) -> NoReturn:
             self._phase = reason
             message = f"{problem}, and there was no progress for {self._patience.seconds:.0f} s"
@@ -141,7 +141,7 @@ class SyncedWait:
         """Resume an update that the swarm paused after a task exited early, once all members are back."""
         try:
             seen = self._over_sql(server)
-        except (NoSqlError, SqlDeniedError):
+        except NoSqlError, SqlDeniedError:
             return
         if not seen.is_synced or seen.size < self._expected_size(manager):
             return

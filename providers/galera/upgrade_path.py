@@ -48,7 +48,7 @@ class Release:
         """
         return "mariadb" in self.server.lower() or self.line >= (10, 0)
 
-    def is_older_than(self, other: "Release") -> bool:
+    def is_older_than(self, other: Release) -> bool:
         """Return whether the server or the library is older. An unknown library version is not compared."""
         mine, theirs = numbers_in(self.galera)[-2:], numbers_in(other.galera)[-2:]
         return numbers_in(self.server) < numbers_in(other.server) or bool(mine and theirs and mine < theirs)

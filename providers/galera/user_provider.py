@@ -159,7 +159,7 @@ class DatabaseUserProvider(StatelessProvider):
         resets = olds.get(_TO_RESET, ()) if olds and user not in OWN_USERS else ("password", "grants")
         passwords, is_incomplete = (str(props["password"]), _previous(props)), _is_incomplete(props)
 
-        def apply(connection: "SqlConnection") -> None:
+        def apply(connection: SqlConnection) -> None:
             if user == AGENT_USER and rows(connection, POLICIES):  # root stands in, so an update can go on
                 stored = stored_password(connection, user, host)
                 if stored is None or is_password(str(props["password"]), stored):
@@ -196,7 +196,7 @@ class DatabaseUser(Resource, module="galera", name="DatabaseUser"):
 
 
 def _set_grants(
-    connection: "SqlConnection", user: str, host: str, revoked: Grants, wanted: Grants, *, is_incomplete: bool
+    connection: SqlConnection, user: str, host: str, revoked: Grants, wanted: Grants, *, is_incomplete: bool
 ) -> None:
     def run(statements: Sequence[str]) -> None:
         for statement in statements:
@@ -235,7 +235,7 @@ def _restricting(olds: Mapping[str, Any], news: Mapping[str, Any]) -> str:
     return " ".join(text for key, text in clauses.items() if olds.get(key) != news.get(key))
 
 
-def _drift(connection: "SqlConnection", props: Mapping[str, Any]) -> dict[str, Any] | None:
+def _drift(connection: SqlConnection, props: Mapping[str, Any]) -> dict[str, Any] | None:
     """Return the properties that differ on the server, or None if the account is missing."""
     user, host, previous = str(props["user"]), str(props["host"]), _previous(props)
     stored = stored_password(connection, user, host)
@@ -261,11 +261,11 @@ def _is_reserved(user: str) -> bool:
     )
 
 
-def _grant_lines(connection: "SqlConnection", user: str, host: str) -> list[str]:
+def _grant_lines(connection: SqlConnection, user: str, host: str) -> list[str]:
     return [str(row[0]) for row in rows(connection, "SHOW GRANTS FOR %s@%s", user, host)]
 
 
-def _grants(connection: "SqlConnection", user: str, host: str) -> dict[str, frozenset[str]]:
+def _grants(connection: SqlConnection, user: str, host: str) -> dict[str, frozenset[str]]:
     """Return an account's privileges by object.
 
     On a read-only cluster, a marker replaces READ_ONLY ADMIN and ALL is spelled out as for root; both are

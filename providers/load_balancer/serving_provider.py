@@ -70,7 +70,7 @@ class ServingBalancerProvider(RepeatedProvider):
                 Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_PATIENCE_SECONDS
             ) as server:
                 writer = _member_behind(server, props, "writer_port")
-        except (SshError, GaleraError):
+        except SshError, GaleraError:
             writer = ""
         return self.found(id_, {**props, "writer": writer})
 

@@ -53,7 +53,7 @@ def operator() -> str:
     """Return USER@HOST of whoever runs this command, for others to read."""
     try:
         user = getpass.getuser()
-    except (KeyError, OSError):  # a container's user may have no name
+    except KeyError, OSError:  # a container's user may have no name
         user = str(os.getuid())
     return f"{user}@{socket.gethostname()}"
 
@@ -171,7 +171,7 @@ class ServerLock:
         self.is_lost = False
         self.late_check: Callable[[list[str]], None] | None = None
 
-    def __enter__(self) -> "ServerLock":
+    def __enter__(self) -> ServerLock:
         try:
             if holder := self._take(self.sessions):
                 raise LockedError(self._stack, _parsed(holder))

@@ -4,13 +4,13 @@ import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 from providers.ssh.login import Login, identity_option
 from providers.ssh.remote_command import through_openssh
 
 #: An entry in the form of the output `access.hosts`. `owner` is the stack's first name, and names its lock.
-Server: TypeAlias = Mapping[str, Any]
+type Server = Mapping[str, Any]
 
 EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
 _GUEST = "pulumi-python:dynamic/softlayer:VirtualGuest"

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import dsa, ec, rsa
+from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from providers.pki import pem
@@ -70,7 +70,7 @@ def names_in(certificate: str) -> list[str]:
         names = (
             pem.chain(certificate)[0].extensions.get_extension_for_class(x509.SubjectAlternativeName).value
         )
-    except (ValueError, x509.ExtensionNotFound):
+    except ValueError, x509.ExtensionNotFound:
         return []
     return [str(name.value) for name in names if isinstance(name, x509.DNSName | x509.IPAddress)]
 
@@ -118,10 +118,7 @@ def _weak(certificate: x509.Certificate) -> str:
     """
     key = certificate.public_key()
     least = 224 if isinstance(key, ec.EllipticCurvePublicKey) else 2048
-    if (
-        isinstance(key, rsa.RSAPublicKey | dsa.DSAPublicKey | ec.EllipticCurvePublicKey)
-        and key.key_size < least
-    ):
+    if hasattr(key, "key_size") and key.key_size < least:
         return (
             f"has a key of {key.key_size} bits in {_name(certificate.subject)}, which OpenSSL refuses as too"
             f" short: have one issued with {least} or more"

@@ -95,9 +95,9 @@ def is_signed(certificate: x509.Certificate, by: Sequence[x509.Certificate]) -> 
     for candidate in by:
         try:
             certificate.verify_directly_issued_by(candidate)
-        except (InvalidSignature, TypeError):
+        except InvalidSignature, TypeError:
             continue
-        except (ValueError, UnsupportedAlgorithm):
+        except ValueError, UnsupportedAlgorithm:
             # Another name, or a signature that the library no longer verifies, such as SHA-1.
             if certificate.issuer != candidate.subject:
                 continue

@@ -30,7 +30,7 @@ def sql_served_until(server: Session, host: str, port: int) -> datetime | None:
 
 
 def _until(
-    server: Session, host: str, port: int, begin: Callable[["paramiko.Channel"], None]
+    server: Session, host: str, port: int, begin: Callable[[paramiko.Channel], None]
 ) -> datetime | None:
     # Lazy: the package is slow to load, and is needed only to parse a certificate.
     from providers.pki.x509 import end_of
@@ -43,13 +43,13 @@ def _until(
         channel.settimeout(REPLY_SECONDS)
         begin(channel)
         return end_of(ssl.DER_cert_to_PEM_cert(TlsChannel(channel).shown))
-    except (OSError, EOFError):
+    except OSError, EOFError:
         return None
     finally:
         channel.close()
 
 
-def _request_tls(channel: "paramiko.Channel") -> None:
+def _request_tls(channel: paramiko.Channel) -> None:
     """Read the server's greeting and answer with the SSLRequest of MariaDB's and MySQL's protocol.
 
     A packet is a length in three bytes, a sequence number and the payload. The request holds only the
@@ -63,7 +63,7 @@ def _request_tls(channel: "paramiko.Channel") -> None:
     channel.sendall(struct.pack("<IIIB23x", 32 | 1 << 24, capabilities, 0, 45))
 
 
-def _received(channel: "paramiko.Channel", size: int) -> bytes:
+def _received(channel: paramiko.Channel, size: int) -> bytes:
     received = b""
     while len(received) < size:
         more = channel.recv(size - len(received))

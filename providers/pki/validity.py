@@ -30,7 +30,7 @@ class Validity:
     backdated: timedelta = BACKDATED
 
     @classmethod
-    def from_props(cls, props: Mapping[str, Any]) -> "Validity":
+    def from_props(cls, props: Mapping[str, Any]) -> Validity:
         """Build it from the inputs `valid_days` and `renew_days`, which every resource here has.
 
         A server-only certificate is backdated less, to stay within `LONGEST_FOR_CLIENTS`.

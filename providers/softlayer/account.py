@@ -1,7 +1,5 @@
 """Checks the account before trusting "not found", which every account answers for the guests of others."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ the alternatives come from the account, not from a list in our code. A flavor is
 B1_2X4X25: 2 cores, 4 GB of memory and a boot disk of 25 GB.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ update or a manual change in the portal.
 `guest` is the API's object, `wanted` the declaration, and `mark` the stack's ownership tag.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Collection, Mapping
 from typing import Any

@@ -4,8 +4,6 @@ The SoftLayer package is imported on first use, because it loads all its manager
 the program itself needs it. The endpoint is always passed, since the package's default is the real cloud.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import sys

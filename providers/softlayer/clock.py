@@ -1,7 +1,5 @@
 """An injectable clock and retry pauses for SoftLayer's waits, so that tests need not really wait."""
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Iterator

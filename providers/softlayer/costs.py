@@ -6,8 +6,6 @@ again. A running guest's price comes from its billing item, and a new one's from
 is the difference of two orders, so its price is known even to a user who may not see billing items.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The provider host passes the decrypted config to `configure`. Credentials never 
 messages.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping

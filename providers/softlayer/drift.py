@@ -5,8 +5,6 @@ never lead to destroying a running server, nor to restarting all at once: the to
 declarations. So the guest's provider keeps the declared value in the state, and the real one in an output.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Mapping
 from typing import Any

@@ -3,8 +3,6 @@
 The dynamic provider host passes on only `str(error)`, so each message must be self-contained.
 """
 
-from __future__ import annotations
-
 
 class CloudError(Exception):
     """Anything that stops the provider from bringing a guest or a key to its wanted state."""

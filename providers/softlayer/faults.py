@@ -4,8 +4,6 @@ Faults arrive as HTTP 200 with a string code, other statuses and broken connecti
 number, and unreadable bodies as the XML parser's own errors.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from enum import Enum

@@ -1,7 +1,5 @@
 """Creates and removes SoftLayer objects that cost nothing, for the providers of SSH keys and groups."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

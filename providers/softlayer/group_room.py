@@ -3,8 +3,6 @@
 A cancelled guest holds its place until the cloud has reclaimed it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from providers.softlayer.client import Api

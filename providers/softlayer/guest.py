@@ -1,7 +1,5 @@
 """The resource `VirtualGuest`: a SoftLayer server, ordered once and found by its name and ownership tag."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Sequence
 from typing import Any

@@ -4,8 +4,6 @@ The guest's provider and the topology guard call `compare`. An unknown value alo
 so that a preview does not announce the loss of a server without knowing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from enum import Enum
 from typing import Any

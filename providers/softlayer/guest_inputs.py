@@ -4,8 +4,6 @@ The rules for names, memory and disks are the cloud's. Rules that depend on its 
 datacenters) are left to the API, which checks them before anything is bought.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from collections.abc import Callable, Mapping

@@ -3,8 +3,6 @@
 The API's generateOrderTemplate turns `create_template`'s result into an order; `complete_order` finishes it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

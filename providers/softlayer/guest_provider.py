@@ -4,8 +4,6 @@ A Python dynamic provider cannot report a partly created resource, so `create` i
 guest from an interrupted run by its name and ownership tag, and continues with it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import sys

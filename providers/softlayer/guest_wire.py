@@ -3,8 +3,6 @@
 `guest` is always the API's object, with the fields that GUEST_MASK selects. `mark` is the ownership tag.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Mapping
 from datetime import datetime, timedelta

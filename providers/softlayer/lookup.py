@@ -4,8 +4,6 @@ Both lookups precede every order. An order that awaits approval has no guest yet
 would buy the server twice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta

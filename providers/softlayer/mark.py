@@ -4,8 +4,6 @@ Tags can only be set after an order, and the process can die in between. User da
 the mark is its last line, as a comment for both shells and cloud-init. A real tag with the same text follows.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

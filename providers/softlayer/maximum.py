@@ -8,8 +8,6 @@
 | may do so | - | refused, except in a preview |
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from decimal import Decimal

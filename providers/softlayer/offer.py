@@ -3,8 +3,6 @@
 They never fail a run: an unavailable price is reported with its reason.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from decimal import Decimal
 

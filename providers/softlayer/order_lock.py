@@ -4,8 +4,6 @@ A killed Pulumi can briefly leave its provider process behind, about to place an
 look for the guest until that order is placed or abandoned. The lock ends with its process.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import os
@@ -74,5 +72,5 @@ def _locked(handle: int, path: Path) -> bool:
     try:
         fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
         return path.stat().st_ino == os.fstat(handle).st_ino
-    except (BlockingIOError, FileNotFoundError):
+    except BlockingIOError, FileNotFoundError:
         return False

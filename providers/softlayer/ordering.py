@@ -7,8 +7,6 @@ A guest is ours if it has the stack's ownership tag (`mark`), which an order car
 guest may not show its user data yet (`unsigned`).
 """
 
-from __future__ import annotations
-
 import dataclasses
 import sys
 from collections.abc import Callable, Mapping

@@ -4,8 +4,6 @@ It holds five guests, all behind one router, which join only when ordered. It ca
 last is reclaimed (IBM's guide: vsi_placegroup, vsi_managing_placegroup; softlayer-python: PlacementManager).
 """
 
-from __future__ import annotations
-
 import dataclasses
 import sys
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ Without it, a dead endpoint or a wrong key would show only at the first order, a
 avoids the SoftLayer package, whose import takes longer than the call.
 """
 
-from __future__ import annotations
-
 import base64
 import http.client
 import urllib.error

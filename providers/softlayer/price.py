@@ -4,8 +4,6 @@ Fees are decimal text on the wire (".02") and stay decimal here. A month of an h
 hours, as in IBM's own examples (ibm-cloud-docs/power-iaas, pricing.md).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from decimal import Decimal

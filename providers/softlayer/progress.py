@@ -1,7 +1,5 @@
 """Prints progress while providers wait for SoftLayer. It goes to stderr, which Pulumi shows."""
 
-from __future__ import annotations
-
 import sys
 
 from providers.softlayer.clock import Clock

@@ -4,8 +4,6 @@ Ready means what every later step needs: provisioned, with its addresses, and wi
 the cloud on that guest). The SoftLayer package's own `wait_for_ready` checks neither power nor addresses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 A replacement cancels the old SoftLayer server first. The guest's `diff` and the topology guard call this.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ Further requests get a fault that names the limit, but not when to retry (softla
 several processes, so they share the limiter's state through a file.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import os

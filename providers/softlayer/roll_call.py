@@ -5,8 +5,6 @@ servers. Each cached guest is handed out once, so a second read is fresh. A gues
 list is read by id, since only that response shows that it does not exist.
 """
 
-from __future__ import annotations
-
 import functools
 import threading
 from typing import Any

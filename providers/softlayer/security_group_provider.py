@@ -5,8 +5,6 @@ security-groups, sg_guidelines). So new rules are added before old ones are remo
 lock this program out is refused.
 """
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import json

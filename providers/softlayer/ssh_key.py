@@ -1,7 +1,5 @@
 """The resource SshKey: a public key registered with the account, to be put on ordered guests."""
 
-from __future__ import annotations
-
 import dataclasses
 
 import pulumi

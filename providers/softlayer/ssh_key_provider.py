@@ -3,8 +3,6 @@
 The API refuses a duplicate key in an account, so the text is the identity. Label and notes change in place.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ A server's ownership tag (`mark`) is visible as soon as its user data is. Before
 only be matched by name.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Mapping, Sequence

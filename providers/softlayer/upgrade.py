@@ -4,8 +4,6 @@ An upgrade is an order too, and could also be bought twice. So it is sent once, 
 size, and its outcome is read from the guest. It reboots the guest. Memory is in GB here, and in MB elsewhere.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ They accept both what Pulumi delivers (numbers as floats) and what the program w
 the same value never cause a diff.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any

@@ -1,8 +1,5 @@
 """SSH, our only access to the servers. Host keys are recorded at first contact and verified from then on."""
 
-from typing import TYPE_CHECKING
-
-from providers import lazy
 from providers.ssh.connection import connect, presented_host_key
 from providers.ssh.errors import (
     AccessDeniedError,
@@ -19,7 +16,5 @@ from providers.ssh.login import Login
 from providers.ssh.session import Completed, Session
 from providers.ssh.target import SshInputs, Target
 
-if TYPE_CHECKING:
-    from providers.ssh.host_key import HostKey, HostKeyArgs, HostKeyProvider
-else:
-    __getattr__ = lazy.exports(__name__)
+# Resources import Pulumi's SDK, which takes longer than most commands that use this package.
+lazy from providers.ssh.host_key import HostKey, HostKeyArgs, HostKeyProvider

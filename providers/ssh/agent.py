@@ -18,7 +18,7 @@ _OPENSSH_MAGIC = b"openssh-key-v1\0"
 
 
 @contextmanager
-def agent_keys(only: str | None = None) -> Iterator[Sequence["paramiko.PKey"]]:
+def agent_keys(only: str | None = None) -> Iterator[Sequence[paramiko.PKey]]:
     """Yield the keys of the agent at SSH_AUTH_SOCK, usable inside the block; none without an agent.
 
     only: a public key as "<type> <base64>", to leave out all others.
@@ -75,7 +75,7 @@ def _openssh_fields(text: str) -> tuple[bytes, bytes] | None:
     """Return the cipher and public key of an OpenSSH private key, whose format stores both unencrypted."""
     try:
         raw = base64.b64decode("".join(line for line in text.splitlines() if "-----" not in line))
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         return None
     if not raw.startswith(_OPENSSH_MAGIC):
         return None

@@ -54,7 +54,7 @@ def connect(
         yield session
 
 
-def _log_in(target: Target, stack: ExitStack, seconds: float, denied: float) -> "paramiko.Transport":
+def _log_in(target: Target, stack: ExitStack, seconds: float, denied: float) -> paramiko.Transport:
     jump = None
     if target.jump and not target.tunnel:
         jump = stack.enter_context(connect(target.jump, deadline_seconds=seconds, denied_seconds=denied))
@@ -70,12 +70,12 @@ def presented_host_key(session: Session) -> str:
     return _format_key(session._transport.get_remote_server_key())
 
 
-def _format_key(key: "paramiko.PKey") -> str:
+def _format_key(key: paramiko.PKey) -> str:
     return f"{key.get_name()} {key.get_base64()}"
 
 
 @contextmanager
-def offered_keys(target: Target) -> Iterator[Sequence["paramiko.PKey"]]:
+def offered_keys(target: Target) -> Iterator[Sequence[paramiko.PKey]]:
     """Yield the keys to log in with, in order.
 
     Raises AccessDeniedError for a private key that cannot be read.
@@ -94,11 +94,11 @@ def offered_keys(target: Target) -> Iterator[Sequence["paramiko.PKey"]]:
 
 def _dial(
     target: Target,
-    keys: Sequence["paramiko.PKey"],
+    keys: Sequence[paramiko.PKey],
     jump: Session | None,
     deadline_seconds: float,
     denied_seconds: float,
-) -> "paramiko.Transport":
+) -> paramiko.Transport:
     from paramiko import AuthenticationException, SSHException
 
     started = time.monotonic()
@@ -129,8 +129,8 @@ def _dial(
 
 
 def _attempt(
-    target: Target, keys: Sequence["paramiko.PKey"], jump: Session | None, seconds: float
-) -> "paramiko.Transport":
+    target: Target, keys: Sequence[paramiko.PKey], jump: Session | None, seconds: float
+) -> paramiko.Transport:
     import paramiko
 
     logging.getLogger(_LOG).addHandler(_SILENCE)
@@ -170,7 +170,7 @@ def _socket(target: Target, seconds: float) -> socket.socket:
     return sock
 
 
-def _authenticate(transport: "paramiko.Transport", user: str, keys: Sequence["paramiko.PKey"]) -> None:
+def _authenticate(transport: paramiko.Transport, user: str, keys: Sequence[paramiko.PKey]) -> None:
     from paramiko import AuthenticationException
 
     for key in keys[:-1]:
@@ -184,7 +184,7 @@ def _authenticate(transport: "paramiko.Transport", user: str, keys: Sequence["pa
     transport.auth_publickey(user, keys[-1])
 
 
-def _verify(target: Target, transport: "paramiko.Transport") -> None:
+def _verify(target: Target, transport: paramiko.Transport) -> None:
     presented = _format_key(transport.get_remote_server_key())
     if target.host_key is not None and presented.split() != target.host_key.split()[:2]:
         raise HostKeyChangedError(_key_changed_message(target), presented)
@@ -204,7 +204,7 @@ def _signatures(kind: str) -> tuple[str, ...]:
     return ("rsa-sha2-512", "rsa-sha2-256") if kind == "ssh-rsa" else (kind,)
 
 
-def _load_key(target: Target) -> "paramiko.PKey":
+def _load_key(target: Target) -> paramiko.PKey:
     import paramiko
 
     classes: tuple[type[paramiko.PKey], ...] = (paramiko.Ed25519Key, paramiko.ECDSAKey, paramiko.RSAKey)
@@ -214,7 +214,7 @@ def _load_key(target: Target) -> "paramiko.PKey":
         except paramiko.PasswordRequiredException as exc:
             message = f"the SSH private key for {target} is protected by a passphrase: give one without"
             raise AccessDeniedError(message) from exc
-        except (paramiko.SSHException, ValueError, IndexError):
+        except paramiko.SSHException, ValueError, IndexError:
             continue
     message = (
         f"the SSH private key for {target} cannot be read: give an OpenSSH or PEM key (ed25519, ECDSA or RSA)"

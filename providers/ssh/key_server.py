@@ -45,7 +45,7 @@ def serve_keys(target: Target, socket: Path) -> None:
     threading.Thread(target=server.serve_forever, daemon=True).start()
 
 
-def _answer(request: bytes, keys: Sequence["paramiko.PKey"]) -> bytes:
+def _answer(request: bytes, keys: Sequence[paramiko.PKey]) -> bytes:
     import paramiko
 
     by_blob = {key.asbytes(): key for key in keys}
@@ -60,7 +60,7 @@ def _answer(request: bytes, keys: Sequence["paramiko.PKey"]) -> bytes:
         return _FAILURE
     try:
         signature = key.sign_ssh_data(asked.get_binary(), _RSA_SIGNATURES.get(asked.get_int()))
-    except (paramiko.SSHException, KeyError):  # the user's agent has refused, or SHA-1 was asked for
+    except paramiko.SSHException, KeyError:  # the user's agent has refused, or SHA-1 was asked for
         return _FAILURE
     answer.add_string(signature if isinstance(signature, bytes) else signature.asbytes())
     return _SIGNED + answer.asbytes()

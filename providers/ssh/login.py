@@ -29,11 +29,11 @@ class Login:
     user: str = "root"
     key_file: str | None = None
     host_key: str | None = None
-    jump: "Login | None" = None
+    jump: Login | None = None
     tunnel: str | None = None
 
     @classmethod
-    def from_output(cls, told: Mapping[str, Any]) -> "Login":
+    def from_output(cls, told: Mapping[str, Any]) -> Login:
         """Build a login from the result of `as_output`."""
         return cls(
             address=told["address"],
@@ -104,7 +104,7 @@ class Login:
         )
 
     def openssh_options(
-        self, root: Path | None, overrides: Callable[["Login"], list[str]] = lambda _: []
+        self, root: Path | None, overrides: Callable[[Login], list[str]] = lambda _: []
     ) -> list[str]:
         """Return the options with which OpenSSH 8.5 or newer logs in like this, whatever the user's SSH
         config says.

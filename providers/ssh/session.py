@@ -53,7 +53,7 @@ class Session:
     although another user logged in.
     """
 
-    def __init__(self, transport: "paramiko.Transport", name: str, *, sudo: bool = False) -> None:
+    def __init__(self, transport: paramiko.Transport, name: str, *, sudo: bool = False) -> None:
         self._transport = transport
         self._sudo = sudo
         self.name = name
@@ -63,7 +63,7 @@ class Session:
         """Return False once the connection is known to be closed or broken."""
         return self._transport.is_active()
 
-    def without_sudo(self) -> "Session":
+    def without_sudo(self) -> Session:
         """Return the same connection, for commands of the user who logged in."""
         return Session(self._transport, self.name)
 
@@ -105,7 +105,7 @@ class Session:
             raise CommandFailedError(message)
         return done.stdout
 
-    def open_channel(self, host: str, port: int, seconds: float | None = None) -> "paramiko.Channel":
+    def open_channel(self, host: str, port: int, seconds: float | None = None) -> paramiko.Channel:
         """Return a byte stream to an address as seen from the server, such as 127.0.0.1:3306.
 
         Raises UnreachableError if nothing listens there or the server's sshd forbids TCP forwarding, and
@@ -161,7 +161,7 @@ class Session:
         """End the session."""
         self._transport.close()
 
-    def open_command(self, command: str) -> "paramiko.Channel":
+    def open_command(self, command: str) -> paramiko.Channel:
         """Return a byte stream to a command's stdin and stdout. Raises SshError."""
         return self._start(command, _START_SECONDS)[0]
 
@@ -173,7 +173,7 @@ class Session:
 
     def _start(
         self, command: str, seconds: float, *, has_input: bool = True
-    ) -> tuple["paramiko.Channel", bytes]:
+    ) -> tuple[paramiko.Channel, bytes]:
         """Return the channel of a command that has begun, and what the login has printed before."""
         from paramiko import SSHException
 
@@ -198,7 +198,7 @@ class Session:
         return channel, greeting
 
 
-def _await_mark(channel: "paramiko.Channel", deadline: float, server: str) -> bytes:
+def _await_mark(channel: paramiko.Channel, deadline: float, server: str) -> bytes:
     """Read up to the mark that precedes the command's own output, and return what the login printed."""
     before = bytearray()
     while not before.endswith(STDOUT_MARK):
@@ -215,9 +215,7 @@ def _await_mark(channel: "paramiko.Channel", deadline: float, server: str) -> by
     return bytes(before).removesuffix(STDOUT_MARK)
 
 
-def _drain(
-    channel: "paramiko.Channel", stdin: str | None, deadline: float, *, close_stdin: bool
-) -> Completed:
+def _drain(channel: paramiko.Channel, stdin: str | None, deadline: float, *, close_stdin: bool) -> Completed:
     """Feed and read all three streams at once: any of them may be larger than its window."""
     errors: list[bytes] = []
     feeder = threading.Thread(target=_feed, args=(channel, stdin or "", close_stdin), daemon=True)
@@ -246,13 +244,13 @@ def _drain(
     )
 
 
-def _feed(channel: "paramiko.Channel", text: str, close: bool) -> None:
+def _feed(channel: paramiko.Channel, text: str, close: bool) -> None:
     try:
         if text:
             channel.sendall(text.encode())
         if close:
             channel.shutdown_write()
-    except (OSError, EOFError):
+    except OSError, EOFError:
         return  # The command exited without reading its input; its exit status shows why.
 
 
@@ -260,7 +258,7 @@ def _collect(receive: Callable[[int], bytes], into: list[bytes]) -> None:
     try:
         while chunk := receive(_CHUNK):
             into.append(chunk)
-    except (OSError, EOFError):
+    except OSError, EOFError:
         return  # The reader of stdout gets the same error and reports it.
 
 

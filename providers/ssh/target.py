@@ -12,8 +12,8 @@ if TYPE_CHECKING:
 
 
 class _SshInputsRequired(TypedDict):
-    host: "pulumi.Input[str]"
-    privateKey: "pulumi.Input[str]"
+    host: pulumi.Input[str]
+    privateKey: pulumi.Input[str]
 
 
 class SshInputs(_SshInputsRequired, total=False):
@@ -25,12 +25,12 @@ class SshInputs(_SshInputsRequired, total=False):
     Wrapping the whole object as a secret would hide changes of the address in previews.
     """
 
-    port: "pulumi.Input[int]"
-    user: "pulumi.Input[str]"
-    hostKey: "pulumi.Input[str]"
-    keyFile: "pulumi.Input[str]"
-    jump: "pulumi.Input[Mapping[str, Any]]"
-    tunnel: "pulumi.Input[Sequence[str] | None]"
+    port: pulumi.Input[int]
+    user: pulumi.Input[str]
+    hostKey: pulumi.Input[str]
+    keyFile: pulumi.Input[str]
+    jump: pulumi.Input[Mapping[str, Any]]
+    tunnel: pulumi.Input[Sequence[str] | None]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -51,11 +51,11 @@ class Target:
     user: str = "root"
     port: int = 22
     agent_key: str | None = None
-    jump: "Target | None" = None
+    jump: Target | None = None
     tunnel: tuple[str, ...] = ()
 
     @classmethod
-    def from_inputs(cls, m: Mapping[str, Any]) -> "Target":
+    def from_inputs(cls, m: Mapping[str, Any]) -> Target:
         """Build a target from the `ssh` input as a provider receives it, with numbers as floats.
 
         Raises AccessDeniedError when its key file cannot be read. Providers run in the project's directory.

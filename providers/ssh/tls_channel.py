@@ -6,7 +6,7 @@ The peer is verified only if a CA certificate is given.
 import io
 import ssl
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     import paramiko
@@ -16,7 +16,6 @@ _CHUNK = 16384
 #: OpenSSL's X509_V_FLAG_NO_CHECK_TIME, which `ssl` does not export. This program renews the certificates, so
 #: neither an expired one nor a wrong clock may lock it out.
 _NO_CHECK_TIME = 0x200000
-_T = TypeVar("_T")
 
 
 class TlsChannel(io.RawIOBase):
@@ -26,7 +25,7 @@ class TlsChannel(io.RawIOBase):
     Raises EOFError if the peer aborts the handshake, OSError, and the channel's errors.
     """
 
-    def __init__(self, channel: "paramiko.Channel", authority: str = "") -> None:
+    def __init__(self, channel: paramiko.Channel, authority: str = "") -> None:
         super().__init__()
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         if authority:
@@ -47,7 +46,7 @@ class TlsChannel(io.RawIOBase):
         """Return the peer's certificate, in DER."""
         return self._tls.getpeercert(binary_form=True) or b""
 
-    def _run(self, step: Callable[[], _T]) -> _T:
+    def _run[T](self, step: Callable[[], T]) -> T:
         """Run a TLS operation, sending and receiving records until it completes."""
         while True:
             try:
@@ -76,12 +75,12 @@ class TlsChannel(io.RawIOBase):
         """Required by the buffered reader of `makefile`."""
         return True
 
-    def readinto(self, buffer: "WriteableBuffer") -> int:
+    def readinto(self, buffer: WriteableBuffer) -> int:
         """Read decrypted bytes; returns 0 at EOF."""
         view = memoryview(buffer).cast("B")
         try:
             received = self._run(lambda: self._tls.read(len(view)))
-        except (EOFError, ssl.SSLZeroReturnError):
+        except EOFError, ssl.SSLZeroReturnError:
             return 0
         view[: len(received)] = received
         return len(received)
@@ -104,7 +103,7 @@ class OverChannel(ssl.SSLContext):
 
     _authority: str
 
-    def __new__(cls, authority: str = "") -> "OverChannel":
+    def __new__(cls, authority: str = "") -> OverChannel:
         context = super().__new__(cls, ssl.PROTOCOL_TLS_CLIENT)
         context._authority = authority
         return context

@@ -79,7 +79,7 @@ def is_missing(address: str, name: str, tag: str, patience_seconds: float = PATI
     """Return whether the registry reports that the tag does not exist; False if it gives no clear answer."""
     try:
         return look_up(address, name, tag, partial(_send, seconds=patience_seconds)) == http.client.NOT_FOUND
-    except (OSError, http.client.HTTPException, ValueError):
+    except OSError, http.client.HTTPException, ValueError:
         return False
 
 

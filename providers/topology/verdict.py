@@ -39,7 +39,7 @@ class ServerFacts:
     identity: tuple[str, str]
     shape: Mapping[str, Any]
 
-    def fate(self, new: "ServerFacts | None") -> str | None:
+    def fate(self, new: ServerFacts | None) -> str | None:
         """Return what must happen to turn this server into `new`; None if nothing."""
         if new is None or new.identity != self.identity:
             return REPLACING
@@ -68,7 +68,7 @@ class Topology:
     """Groups whose members leave gracefully, one at a time."""
 
     @classmethod
-    def from_props(cls, props: Mapping[str, Any]) -> "Topology":
+    def from_props(cls, props: Mapping[str, Any]) -> Topology:
         """Build the topology from `TopologyArgs.props`."""
         servers = {
             str(server["name"]): ServerFacts(
@@ -90,7 +90,7 @@ class Topology:
         stepwise = frozenset({MEMBERS} if props.get("stepwise") else ())
         return cls(servers=servers, groups=groups, copies=copies, stepwise=stepwise)
 
-    def moved(self, new: "Topology") -> dict[str, str]:
+    def moved(self, new: Topology) -> dict[str, str]:
         """Return what the new topology does to each server, omitting unchanged servers."""
         fates = {name: facts.fate(new.servers.get(name)) for name, facts in self.servers.items()}
         return {name: fate for name, fate in fates.items() if fate}

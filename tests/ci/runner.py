@@ -113,11 +113,11 @@ def execute(command: Sequence[str], *, seconds: float, prefix: str = "") -> Resu
     return replace(result, failed=max(result.failed, int(not succeeded)))
 
 
-_INTERRUPTED: set["subprocess.Popen[str]"] = set()
-_RUNNING: set["subprocess.Popen[str]"] = set()
+_INTERRUPTED: set[subprocess.Popen[str]] = set()
+_RUNNING: set[subprocess.Popen[str]] = set()
 
 
-def _interrupt(process: "subprocess.Popen[str]") -> None:
+def _interrupt(process: subprocess.Popen[str]) -> None:
     """Send Ctrl-C, which lets pytest report and clean up, and kill the process if it does not exit."""
     for how in (signal.SIGINT, signal.SIGKILL):
         with contextlib.suppress(ProcessLookupError, subprocess.TimeoutExpired):

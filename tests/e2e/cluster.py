@@ -45,7 +45,7 @@ class Cluster:
     uuid: str
 
     @classmethod
-    def of(cls, outputs: dict[str, Any]) -> "Cluster":
+    def of(cls, outputs: dict[str, Any]) -> Cluster:
         """Return the cluster that a stack's outputs describe."""
         hosts = {
             member["member"]: (host["hostname"], member["service"])

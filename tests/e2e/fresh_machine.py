@@ -13,6 +13,7 @@ import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from pathlib import Path
 
 from galera_swarm.sandbox.nodes.base_system import BaseSystems
 from galera_swarm.sandbox.nodes.docker_cli import Docker
@@ -27,9 +28,10 @@ from galera_swarm.workstation.checkout import BIN
 from galera_swarm.workstation.install import engine_install, kept_builds
 from tests.e2e.cloud import ROOT, docker
 
-#: What the README requires.
+#: What the README requires, except for a Python that is newer than Debian's.
 REQUIRED_PACKAGES = "git make python3"
 CLONE = "galera-swarm"
+_PYTHON = "/opt/python"
 _CERTIFICATES = "/etc/pip-certificates.pem"
 #: What a kernel and udev would have prepared.
 _BOOT = f"""
@@ -65,8 +67,8 @@ class FreshMachine:
 def fresh_machine(release: Release, user: str = "root") -> Iterator[FreshMachine]:
     """Yield a minimal system with the required packages and a clone of this checkout.
 
-    Besides those, it has only this machine's way to package mirrors, and its builds of Pulumi. Root's machine
-    can run a sandbox of its own. An ordinary user's machine is unprivileged, and reaches this sandbox.
+    Besides those, it has only this machine's way to package mirrors, its Python and its builds of Pulumi.
+    Root's machine can run a sandbox of its own. An ordinary user's is unprivileged, and reaches this sandbox.
     """
     layout, client, progress = checkout_layout(), Docker(), Progress()
     layout.state.mkdir(exist_ok=True)
@@ -80,6 +82,7 @@ def fresh_machine(release: Release, user: str = "root") -> Iterator[FreshMachine
         *(f"--env={key}={value}" for key, value in variables.items()),
         *(_privileges() if user == "root" else ["--network=host"]),
         *_pulumi_builds(),
+        f"--volume={Path(sys.base_prefix).resolve()}:{_PYTHON}:ro",
         *(image, "sleep", "infinity"),
     )
     try:
@@ -119,6 +122,7 @@ def _install(machine: FreshMachine) -> None:
         machine.run(f"cat >{_CERTIFICATES}", stdin=certificates.read())
     machine.run(f"apt-get update && apt-get install -y --no-install-recommends {REQUIRED_PACKAGES}")
     machine.run("rm -r /var/lib/apt/lists/*")
+    machine.run(f"ln -s {_PYTHON}/bin/python3.{sys.version_info.minor} /usr/local/bin")
     if machine.user == "root":
         machine.run(f"set +e; {_BOOT}")
     else:

@@ -112,7 +112,7 @@ class KeyLedger:
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._write, daemon=True)
 
-    def __enter__(self) -> "KeyLedger":
+    def __enter__(self) -> KeyLedger:
         self._thread.start()
         return self
 

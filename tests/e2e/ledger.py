@@ -49,7 +49,7 @@ def connect(
     *,
     user: str = "root",
     seconds: int = CLIENT_TIMEOUT_SECONDS,
-) -> "pymysql.Connection[Any]":
+) -> pymysql.Connection[Any]:
     return Connection(
         host=endpoint.host,
         port=endpoint.port,
@@ -116,7 +116,7 @@ class Ledger(ledger.Ledger):
     _own: str = field(default_factory=secrets.token_hex)
     _writing: contextlib.ExitStack = field(default_factory=contextlib.ExitStack)
 
-    def __enter__(self) -> "Ledger":
+    def __enter__(self) -> Ledger:
         for statement in (
             f"CREATE DATABASE IF NOT EXISTS {self.name}",
             f"CREATE TABLE IF NOT EXISTS {self.name}.entries (n INT PRIMARY KEY)",
@@ -132,7 +132,7 @@ class Ledger(ledger.Ledger):
     def __exit__(self, *_: object) -> None:
         self._writing.close()
 
-    def _connect(self, turn: int) -> "pymysql.Connection[Any]":
+    def _connect(self, turn: int) -> pymysql.Connection[Any]:
         count = len(self.endpoints)
         last = turn + (count - 1 if self.tries_next_endpoint else 0)
         for attempt in range(turn, last):
@@ -140,9 +140,7 @@ class Ledger(ledger.Ledger):
                 return self._through(self.endpoints[attempt % count])
         return self._through(self.endpoints[last % count])
 
-    def _through(
-        self, endpoint: Endpoint, seconds: int = CLIENT_TIMEOUT_SECONDS
-    ) -> "pymysql.Connection[Any]":
+    def _through(self, endpoint: Endpoint, seconds: int = CLIENT_TIMEOUT_SECONDS) -> pymysql.Connection[Any]:
         return connect(endpoint, self._own, self.name, user=self.name, seconds=seconds)
 
     def status(self, endpoint: Endpoint) -> dict[str, str]:

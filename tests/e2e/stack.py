@@ -130,7 +130,7 @@ class Stack:
                     raise
         self.run("rm", "--yes", "--force")
 
-    def start(self, *words: str) -> "EngineRun":
+    def start(self, *words: str) -> EngineRun:
         """Start a Pulumi command in its own process group, so that it can be killed midway."""
         return EngineRun(self.command(*words))
 

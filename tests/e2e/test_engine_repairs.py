@@ -153,7 +153,7 @@ def test_load_balancers_that_were_changed_by_hand_restart_in_turn(site: Site, se
     inspect = f"docker service inspect {' '.join(names)} -f"
     assert "BY_HAND" not in manager.run(f"{inspect} '{{{{json .Spec}}}}'")
     updated = manager.run(f"{inspect} '{{{{json .UpdateStatus.StartedAt}}}}'").replace('"', "").split()
-    restarts = sorted(zip(updated, map(started, servers, names), strict=True))
+    restarts = sorted(zip(updated, map(started, servers, names, strict=True), strict=True))
     assert all(began < ended for began, ended in restarts), restarts
     assert all(ended < began for (_, ended), (began, _) in pairwise(restarts)), restarts
 

@@ -63,7 +63,7 @@ class Site:
     key: Path
     file: Stack
 
-    def start(self, command: str, *words: str) -> "subprocess.CompletedProcess[str]":
+    def start(self, command: str, *words: str) -> subprocess.CompletedProcess[str]:
         environment = {**os.environ, "GALERA_SWARM_BACKEND": "file"}
         environment.pop("SSH_AUTH_SOCK", None)
         line = [sys.executable, "-m", "galera_swarm", command, "--stack", NAME, *words]

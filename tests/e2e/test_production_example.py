@@ -40,7 +40,7 @@ class Site:
 
     environment: dict[str, str]
 
-    def start(self, command: str, *words: str) -> "subprocess.CompletedProcess[str]":
+    def start(self, command: str, *words: str) -> subprocess.CompletedProcess[str]:
         line = [sys.executable, "-m", "galera_swarm", command, "--stack", NAME, *words]
         return subprocess.run(
             line, cwd=ROOT, env=self.environment, input="", capture_output=True, text=True, check=False

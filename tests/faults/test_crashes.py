@@ -178,7 +178,7 @@ def _same_history(cluster: Cluster) -> None:
 @contextmanager
 def _watchers(
     cluster: Cluster, members: Sequence[Member], sign: str
-) -> Iterator[list["subprocess.Popen[str]"]]:
+) -> Iterator[list[subprocess.Popen[str]]]:
     """Yield a watcher on each server, in the background.
 
     They all end with the context, so that the next transfer, which begins at once, is left alone.

@@ -104,12 +104,12 @@ def _size(cluster: Cluster, member: Member) -> int:
 def _takes_writes(cluster: Cluster, member: Member) -> bool:
     try:
         connection = connect(member.endpoint, cluster.password, "ledger")
-    except (pymysql.err.MySQLError, OSError):
+    except pymysql.err.MySQLError, OSError:
         return False
     try:
         with connection.cursor() as cursor:
             cursor.execute("INSERT INTO entries VALUES (-1)")
-    except (pymysql.err.MySQLError, OSError):
+    except pymysql.err.MySQLError, OSError:
         return False
     finally:
         connection.close()

@@ -36,7 +36,7 @@ class Host:
             raise ToolError(str(exc)) from exc
 
     @contextmanager
-    def shared(self) -> Iterator["Host"]:
+    def shared(self) -> Iterator[Host]:
         """Yield this server. Within the block, its `openssh` commands reuse the login of the first `run`."""
         with tempfile.TemporaryDirectory(dir="/tmp") as directory:  # a socket's path has to be short
             yield replace(self, sharing=(f"-oControlPath={directory}/socket",))

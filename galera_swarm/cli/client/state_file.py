@@ -38,7 +38,7 @@ def stored_resources(backend: str | None, stack: str) -> list[dict[str, Any]] | 
         return None
     try:
         return latest(json.loads(file.read_bytes(), object_hook=_masked)).get("resources") or []
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 

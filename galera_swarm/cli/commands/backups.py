@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 @contextmanager
-def _readers(options: Namespace) -> Iterator[tuple["Outputs", list["Agent"]]]:
+def _readers(options: Namespace) -> Iterator[tuple[Outputs, list[Agent]]]:
     """Yield the agents, which read the repository of `backup.restoreFrom` if there is one."""
     from galera_swarm.cli.operations.backup.agents import agents_of, print_progress
 

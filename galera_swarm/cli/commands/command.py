@@ -65,7 +65,7 @@ class Command(Strict):
         return ToolError(self.refusal(name, [flag for flag in self.flags if flag.startswith("--")]), remedy)
 
 
-def stack_of(options: Namespace) -> "DeployedStack":
+def stack_of(options: Namespace) -> DeployedStack:
     """Return the selected stack. The client is imported only once a command runs."""
     from galera_swarm.cli.client.stack import DeployedStack
 

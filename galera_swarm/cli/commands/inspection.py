@@ -41,7 +41,7 @@ def _doctor(options: Namespace) -> int:
     return doctor(options.stack, json_format=options.json, conclude=partial(_conclude, options))
 
 
-def _conclude(options: Namespace, findings: "Sequence[Finding]") -> None:
+def _conclude(options: Namespace, findings: Sequence[Finding]) -> None:
     from galera_swarm.cli.status.after_doctor import conclude
 
     conclude(stack_of(options), findings)

@@ -48,7 +48,7 @@ def ask_aerospike(session: Session, hostname: str, node: tuple[str, int]) -> Aer
     try:
         view = query_view(session, port, name)
         spaces = namespaces(partial(over, session, port, name))
-    except (InfoError, UnreachableError):
+    except InfoError, UnreachableError:
         return AerospikeNow(server=hostname, node=name, state="does not answer")
     return AerospikeNow(
         server=hostname,

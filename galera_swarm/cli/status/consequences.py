@@ -127,7 +127,7 @@ def without(report: Report, failures: Failures) -> Report:
         problems=(NO_LEADER,) * lacks_leader,
         lacks_leader=lacks_leader,
         probes=() if is_down else tuple(probes),
-        shown=tuple(map(remaining, VIEWS, now.shown)),
+        shown=tuple(map(remaining, VIEWS, now.shown, strict=False)),
         declared=now.declared if is_unlisted else replace(now.declared, services={}),
         checked=replace(now.checked, blind="") if now.checked and is_blind else now.checked,
     )

@@ -40,7 +40,8 @@ def _members(report: Report) -> Block:
     absent.rows = [row for row, member in zip(whole.rows, members, strict=True) if member.state != "Synced"]
     whole.whole = absent.whole = ""
     names = [f"{member.member} {member.state}" for member in members]
-    return Block([[whole, ""], [", ".join(names)], [absent] if absent.rows else [], []], [_MEMBERS, 0, 0])
+    table: list[str | Table] = [whole, ""]
+    return Block([table, [", ".join(names)], [absent] if absent.rows else [], []], [_MEMBERS, 0, 0])
 
 
 def _services(rows: Sequence[_Row]) -> Block:

@@ -3,9 +3,7 @@
 The functions raise, so that a validation rule is just a condition and `refuse(...)`.
 """
 
-from typing import NoReturn, TypeVar
-
-T = TypeVar("T")
+from typing import NoReturn
 
 
 class ApiError(Exception):
@@ -42,7 +40,7 @@ def refuse_missing(identifier: object) -> NoReturn:
     refuse_as("ObjectNotFound", f"Unable to find object with id of '{identifier}'.")
 
 
-def or_missing(found: T | None, identifier: object) -> T:
+def or_missing[T](found: T | None, identifier: object) -> T:
     """Return the result of a lookup by id, or refuse the call if it found nothing."""
     return refuse_missing(identifier) if found is None else found
 

@@ -27,14 +27,14 @@ _FAULT = "WebService_ObjectMask"
 class Selection:
     """The properties named at one level; the key is the name and the type its value is cast to, if any."""
 
-    items: dict[tuple[str, str | None], "Selection"] = field(default_factory=dict)
+    items: dict[tuple[str, str | None], Selection] = field(default_factory=dict)
 
-    def add(self, name: str, cast: str | None, below: "Selection") -> None:
+    def add(self, name: str, cast: str | None, below: Selection) -> None:
         """Select a property. One that is named twice gets both selections."""
         known = self.items.setdefault((name, cast), Selection())
         known.absorb(below)
 
-    def absorb(self, other: "Selection") -> None:
+    def absorb(self, other: Selection) -> None:
         """Merge another selection into this one."""
         for (name, cast), below in other.items.items():
             self.add(name, cast, below)

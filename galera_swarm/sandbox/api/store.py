@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import asdict
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from galera_swarm.sandbox.api.errors import refuse_as
 from galera_swarm.sandbox.api.records import Guest, Order, PriceLine, SshKey, Transaction
@@ -38,7 +38,6 @@ create index if not exists transactions_of_guests on transactions (guest_id, id)
 create index if not exists unfinished_transactions on transactions (id) where done = 0;
 """
 
-T = TypeVar("T")
 
 _FIRST_IDS = {
     "guest": 100001,
@@ -107,7 +106,7 @@ class Store:
                 self._answers[sql, values] = self._db.execute(sql, values).fetchall()
             return self._answers[sql, values]
 
-    def _listed(self, sql: str, decode: Callable[[str], T]) -> list[T]:
+    def _listed[T](self, sql: str, decode: Callable[[str], T]) -> list[T]:
         """Return the decoded documents of a query; unchanged documents are not decoded again."""
         with self._lock:
             version, known = self._lists.get(sql, (-1, {}))

@@ -33,7 +33,7 @@ class Month:
         return datetime(self.year, self.month, 1, tzinfo=UTC)
 
     @property
-    def following(self) -> "Month":
+    def following(self) -> Month:
         """Return the next month."""
         return Month(year=self.year + self.month // 12, month=self.month % 12 + 1)
 

@@ -63,7 +63,7 @@ def as_int(name: str, value: Any) -> int:
     """Return an integer, even if it is given as text, as the stock client sends some."""
     try:
         return int(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         refuse_value(name, value, "It must be a whole number.")
 
 

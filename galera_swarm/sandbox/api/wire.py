@@ -67,7 +67,7 @@ def _count(headers: Mapping[str, Any], name: str) -> int:
     value = found.get(name) if isinstance(found, dict) else None
     try:
         return max(0, int(value or 0))
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         refuse_as("WebService_BadRequest", f"Invalid result limit: {name} must be a whole number.")
 
 
@@ -85,7 +85,7 @@ def basic_credentials(authorization: str | None) -> Credentials:
     if scheme.lower() == "basic":
         try:
             username, _, api_key = base64.b64decode(encoded, validate=True).decode().partition(":")
-        except (binascii.Error, UnicodeDecodeError):
+        except binascii.Error, UnicodeDecodeError:
             return Credentials("", "")
         return Credentials(username, api_key)
     return Credentials("", "") if scheme else Credentials(None, None)

@@ -76,7 +76,7 @@ def public_part(key: Path) -> str | None:
     """
     try:
         private = load_ssh_private_key(key.read_bytes(), password=None)
-    except (ValueError, TypeError, OSError):
+    except ValueError, TypeError, OSError:
         return None
     return private.public_key().public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH).decode().split()[1]
 

@@ -49,7 +49,7 @@ class ImageSource:
     modules: str | None = None
     go_seconds: float | None = None
     takes_image_argument: bool = False
-    on: "ImageSource | None" = None
+    on: ImageSource | None = None
 
     @property
     def path(self) -> Path:

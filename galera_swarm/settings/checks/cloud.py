@@ -132,7 +132,7 @@ def _key_fault(content: bytes, name: str) -> str | None:
         serialization.load_ssh_private_key(content, password=None)
     except TypeError:
         return f"has a passphrase, which cannot be entered during a run; remove it from a copy: {rewrite}"
-    except (ValueError, UnsupportedAlgorithm):
+    except ValueError, UnsupportedAlgorithm:
         if _OTHER_FORM.match(content):
             return f"is not in OpenSSH format; convert it, without a passphrase: {rewrite}"
         return "must be a private SSH key (RSA, ECDSA or Ed25519) in OpenSSH format, without a passphrase"

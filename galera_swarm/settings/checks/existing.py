@@ -76,7 +76,7 @@ def _or_alias(text: str, server: ExistingServer) -> str:
 def _is_file(root: Path, given: str) -> bool:
     try:
         return (root / Path(given).expanduser()).is_file()
-    except (OSError, RuntimeError, ValueError):
+    except OSError, RuntimeError, ValueError:
         return False
 
 

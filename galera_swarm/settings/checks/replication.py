@@ -65,7 +65,7 @@ def source(context: Context) -> Iterator[Problem]:
     if given.trusted:
         try:
             ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=given.trusted)
-        except (ssl.SSLError, ValueError, TypeError):
+        except ssl.SSLError, ValueError, TypeError:
             yield Problem(
                 key=f"{_KEY}.authority", text="must be the text of a certificate in PEM, not a path"
             )

@@ -245,7 +245,7 @@ class Servers(Section):
 
     _numbers: Mapping[str, int] = {}
 
-    def numbered(self, numbers: Mapping[str, int]) -> "Servers":
+    def numbered(self, numbers: Mapping[str, int]) -> Servers:
         """Return a copy in which the existing servers have these numbers, and are in their order."""
         ordered = tuple(sorted(self.existing or (), key=lambda server: numbers[server.name]))
         copy = self.model_copy(update={"existing": ordered, "count": len(ordered)})
@@ -269,7 +269,7 @@ class Servers(Section):
     def places(self, count: int) -> dict[str, str]:
         """Return the datacenter of each server by its name, if there were `count` ordered servers."""
         names = (f"{self.hostname_prefix}-{number}" for number in range(1, count + 1))
-        servers = self.expanded if self.existing else map(self._expand, range(count), names)
+        servers = self.expanded if self.existing else map(self._expand, range(count), names, strict=True)
         return {server.name: server.datacenter for server in servers}
 
     def _listed(self, index: int, entry: ExistingServer) -> Server:

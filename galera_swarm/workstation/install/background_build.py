@@ -41,7 +41,7 @@ class BackgroundBuild:
         """Return the steps that need no compiler."""
         return [step for step in self._steps if step.name not in _COMPILED]
 
-    def __enter__(self) -> "BackgroundBuild":
+    def __enter__(self) -> BackgroundBuild:
         if self.undone.intersection(_COMPILED):
             for step in self._steps:
                 if step.name in self.undone:

@@ -51,7 +51,7 @@ def answers() -> bool:
     if host and not host.startswith("unix://"):
         try:
             done = subprocess.run(["docker", "version"], capture_output=True, timeout=30, check=False)
-        except (FileNotFoundError, subprocess.TimeoutExpired):
+        except FileNotFoundError, subprocess.TimeoutExpired:
             return False
         return done.returncode == 0
     connection = _UnixConnection(host.removeprefix("unix://") or str(_SOCKET))
@@ -61,7 +61,7 @@ def answers() -> bool:
     except PermissionError as exc:
         message = f"this user may not use the Docker engine at {connection.path}"
         raise ToolError(message, AS_ROOT) from exc
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return False
     finally:
         connection.close()

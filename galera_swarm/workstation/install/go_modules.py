@@ -21,7 +21,7 @@ from galera_swarm.workstation.install.steps import fingerprint, logged
 #: From this release on, Go fetches the toolchain that a go.mod asks for by itself.
 _FIRST_SELF_UPDATING = (1, 21)
 #: The release of Go that the advice to download Go names.
-_ANNOUNCED = "1.26.6"
+_ANNOUNCED = "1.27.5"
 _OF_THE_DISTRIBUTION = "/usr/bin/go"
 #: Without -modcacherw, modules are read-only and `rm -rf` fails on the checkout. Setting GOFLAGS instead
 #: would override what the user has set with `go env -w`.

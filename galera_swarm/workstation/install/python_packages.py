@@ -8,7 +8,7 @@ import sys
 from contextlib import redirect_stdout
 from importlib.util import find_spec
 
-from galera_swarm.suitable_python import MINIMUM, NEWEST_KNOWN, for_packages
+from galera_swarm.suitable_python import MINIMUM, for_packages
 from galera_swarm.workstation.checkout import (
     CODE,
     CONSTRAINTS,
@@ -109,30 +109,28 @@ def _programs() -> tuple[str, ...]:
 
 
 def _fits_its_python() -> bool:
-    """Return whether the packages were installed for the Python that now runs them.
+    """Return whether the packages were installed for the Python that now runs them, and it is new enough.
 
     The environment links to the system's Python, which a distribution upgrade replaces.
     """
+    if any((VENV / "lib" / f"python3.{minor}").exists() for minor in range(MINIMUM[1])):
+        return False
     version = (VENV / "bin" / "python").resolve().name
     return not re.fullmatch(r"python3\.\d+", version) or (VENV / "lib" / version).exists()
 
 
 def _install() -> str:
-    if not _usable():
+    if not (_usable() and _fits_its_python()):
         _create()
-    # Upgrade pip first: the one that comes with Python 3.11 takes twice as long.
-    logged("venv", *_pip(), "--constraint", str(REQUIREMENTS[0]), "pip")
     # The program's file includes the constraints. A pin is a path relative to the project.
     try:
         logged("venv", *_pip(), *(f"--requirement={file}" for file in REQUIREMENTS), cwd=ROOT)
     except ToolError as exc:
-        known = range(MINIMUM[1], NEWEST_KNOWN[1] + 1)
-        if any((VENV / "lib" / f"python3.{minor}").exists() for minor in known):
+        known = f"3.{MINIMUM[1]}"
+        if (VENV / "lib" / f"python{known}").exists():
             raise
-        message = (
-            f"{exc.problem}\nThis release's packages were pinned for Python 3.{known[0]} to 3.{known[-1]}"
-        )
-        remedy = f"install python3.{known[-1]} on PATH, remove {VENV}, and run the command again"
+        message = f"{exc.problem}\nThis release's packages were pinned for Python {known}"
+        remedy = f"install python{known} on PATH, remove {VENV}, and run the command again"
         raise ToolError(message, remedy) from exc
     if (ROOT / "pyvenv.cfg").exists():
         print_step("`pulumi new` left an unused virtual environment: rm -r bin include lib lib64 pyvenv.cfg")

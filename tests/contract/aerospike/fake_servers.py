@@ -23,7 +23,7 @@ _LABEL = re.compile(r"service\.name=([a-z0-9-]+)")
 class FakeServer(Session):
     """The server of one node. It is unreachable while `is_up` is false."""
 
-    def __init__(self, world: "FakeServers", node: Node) -> None:
+    def __init__(self, world: FakeServers, node: Node) -> None:
         self.name, self.node, self.world, self.is_up = node.address, node, world, True
 
     def run(

@@ -105,7 +105,7 @@ class Node:
         """Return the statistics; none while the node does not answer."""
         try:
             return pairs(self.ask("statistics"))
-        except (OSError, InfoError):
+        except OSError, InfoError:
             return {}
 
 

@@ -1,10 +1,8 @@
 """Drives the providers as Pulumi does: configured once, then method by method."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 from pulumi.dynamic import ConfigureRequest, ResourceProvider
@@ -20,10 +18,9 @@ from tests.contract.conftest import API_KEY, USERNAME, RunningCloud
 
 MARK = "galera-swarm:contract"
 FQDN = "db-1.example.com"
-P = TypeVar("P", bound=ResourceProvider)
 
 
-def configured(make: Callable[[], P], **cloud: Any) -> P:
+def configured[P: ResourceProvider](make: Callable[[], P], **cloud: Any) -> P:
     """Return a provider that has read the stack config's `cloud` object, as JSON text."""
     provider = make()
     given = {"username": USERNAME, "apiKey": API_KEY, "timeoutSeconds": 5, "orderDoubtSeconds": 20, **cloud}

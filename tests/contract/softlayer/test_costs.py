@@ -1,7 +1,5 @@
 """A stack's cost in the sandbox: the estimate before a run matches the billing after it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from decimal import Decimal
 from typing import Any

@@ -1,7 +1,5 @@
 """A server is never replaced because of what a refresh finds."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

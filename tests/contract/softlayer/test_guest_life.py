@@ -1,7 +1,5 @@
 """A guest's life against the sandbox: created, read, changed in place, cancelled."""
 
-from __future__ import annotations
-
 import time
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Whatever fails around an order, the next run ends with exactly one order and one guest of the name."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

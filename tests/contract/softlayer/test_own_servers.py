@@ -1,7 +1,5 @@
 """One server that differs from the others: from the stack's file to what the cloud is asked for."""
 
-from __future__ import annotations
-
 import SoftLayer
 
 from components.server_plan import keyless_order

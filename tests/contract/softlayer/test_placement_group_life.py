@@ -1,7 +1,5 @@
 """A placement group's life against the sandbox: made once, filled by orders, gone after its guests."""
 
-from __future__ import annotations
-
 import json
 import threading
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """A server is replaced only for an order that the cloud takes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A security group's life against the sandbox: created once, its rules changed in place, and removed."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

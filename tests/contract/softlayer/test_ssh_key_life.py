@@ -1,7 +1,5 @@
 """A registered key's life against the sandbox: registered or adopted, relabelled, removed."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

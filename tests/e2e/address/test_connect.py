@@ -56,7 +56,7 @@ def go(room: Path, printed: str) -> Sequence[str]:
     return ["go", "run", ".", QUERY]
 
 
-def run(command: Sequence[str], room: Path, password: str) -> "subprocess.CompletedProcess[str]":
+def run(command: Sequence[str], room: Path, password: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         command, cwd=room, input=f"{password}\n", capture_output=True, text=True, timeout=900, check=False
     )

@@ -211,9 +211,7 @@ class Agents:
         return gtid
 
     @contextmanager
-    def fetched(
-        self, target: str, backup: str = "-"
-    ) -> Iterator["pymysql.Connection[pymysql.cursors.Cursor]"]:
+    def fetched(self, target: str, backup: str = "-") -> Iterator[pymysql.Connection[pymysql.cursors.Cursor]]:
         """Yield a server on the data that a restore prepares beside the first member, which keeps running."""
         of = self.members
         status, output = self.run(1, "fetch", of.uuid(1), backup, target)

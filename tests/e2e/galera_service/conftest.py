@@ -14,11 +14,11 @@ from tests.e2e.galera_service.watching import Watching
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Function) -> Generator[None, None, None]:
+def pytest_runtest_call(item: pytest.Function) -> Generator[None]:
     """Shows the logs at the time of a failure. Later tests may replace the containers of shared members."""
     try:
         yield
-    except (Exception, pytest.fail.Exception):
+    except Exception, pytest.fail.Exception:
         for made in {
             id(fixture): fixture for fixture in item.funcargs.values() if isinstance(fixture, Members)
         }.values():

@@ -199,7 +199,7 @@ class Shop:
     def at(*hosts: str, port: int = 3306) -> Login:
         return Login(hosts=hosts, port=port, user="app", password="app-word")
 
-    def __enter__(self) -> "Shop":
+    def __enter__(self) -> Shop:
         self._thread.start()
         self.progresses()
         return self

@@ -232,7 +232,7 @@ class Members:
         return address_of(self.name(n), self.prefix)
 
     @contextlib.contextmanager
-    def connection(self, n: int, seconds: int = 3) -> Iterator["pymysql.Connection[pymysql.cursors.Cursor]"]:
+    def connection(self, n: int, seconds: int = 3) -> Iterator[pymysql.Connection[pymysql.cursors.Cursor]]:
         """Yield a connection as root, which reads what this member has now, even if it applies nothing.
 
         `seconds` is the timeout for each answer.
@@ -279,7 +279,7 @@ class Members:
     def status(self, n: int) -> dict[str, str]:
         try:
             rows = self.sql(n, "SHOW GLOBAL STATUS LIKE 'wsrep_%'", seconds=3)
-        except (pymysql.Error, AssertionError):
+        except pymysql.Error, AssertionError:
             return {}
         return {str(name): str(value) for name, value in rows}
 
@@ -334,7 +334,7 @@ class Ledger:
         members.sql(numbers[0], "CREATE DATABASE IF NOT EXISTS ledger")
         members.sql(numbers[0], "CREATE TABLE IF NOT EXISTS ledger.rows_ (id VARCHAR(40) PRIMARY KEY)")
 
-    def __enter__(self) -> "Ledger":
+    def __enter__(self) -> Ledger:
         for thread in self._threads:
             thread.start()
         return self
@@ -353,7 +353,7 @@ class Ledger:
                         cursor.execute("INSERT INTO ledger.rows_ VALUES (%s)", (row,))
                         self.acknowledged.append((time.monotonic(), row))
                         self._stop.wait(0.05)
-            except (pymysql.Error, OSError, AssertionError):
+            except pymysql.Error, OSError, AssertionError:
                 self._stop.wait(0.1)
 
     def await_writes(self, rows: int = 100) -> None:

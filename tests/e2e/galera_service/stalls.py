@@ -20,7 +20,7 @@ def health(address: str) -> int:
         try:
             check.request("GET", "/")
             return check.getresponse().status
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return 0
 
 

@@ -85,7 +85,7 @@ def application(balancers: Balancers) -> Iterator[list[float]]:
     """
     commits, errors, stop = [time.monotonic()], [], threading.Event()
 
-    def repeat(session: "pymysql.Connection[pymysql.cursors.Cursor]", sql: str, times: list[float]) -> None:
+    def repeat(session: pymysql.Connection[pymysql.cursors.Cursor], sql: str, times: list[float]) -> None:
         try:
             while not stop.wait(0.05):
                 session.query(sql)

@@ -136,7 +136,7 @@ def await_archived(agents: Agents, gtid: str) -> None:
     )
 
 
-def orders(connection: "pymysql.Connection[pymysql.cursors.Cursor]", database: str = "far") -> int:
+def orders(connection: pymysql.Connection[pymysql.cursors.Cursor], database: str = "far") -> int:
     """Return how many there are, none missing."""
     found = [row[0] for row in rows(connection, f"SELECT id FROM {database}.orders ORDER BY id")]
     assert found == list(range(len(found)))

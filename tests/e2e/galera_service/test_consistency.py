@@ -87,7 +87,7 @@ def outputs(cluster: Members, monkeypatch: pytest.MonkeyPatch) -> Outputs:
     return fake_stack(cluster, monkeypatch, check, repair)
 
 
-def session(members: Members, n: int, user: str = "root") -> "pymysql.Connection[pymysql.cursors.Cursor]":
+def session(members: Members, n: int, user: str = "root") -> pymysql.Connection[pymysql.cursors.Cursor]:
     return pymysql.connect(
         host=members.address(n),
         user=user,

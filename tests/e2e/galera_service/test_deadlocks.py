@@ -39,7 +39,7 @@ def balancers(lasting: Members) -> Iterator[Balancers]:
         yield made
 
 
-def start(session: "pymysql.Connection[pymysql.cursors.Cursor]", *statements: str) -> None:
+def start(session: pymysql.Connection[pymysql.cursors.Cursor], *statements: str) -> None:
     """Run the statements without awaiting them. They fail when the member frees itself."""
 
     def run() -> None:

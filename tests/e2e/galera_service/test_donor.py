@@ -31,7 +31,7 @@ class Donors:
     latest: dict[int, str] = field(default_factory=dict)
 
     @contextmanager
-    def watched(self) -> Iterator["Donors"]:
+    def watched(self) -> Iterator[Donors]:
         over = threading.Event()
 
         def poll() -> None:

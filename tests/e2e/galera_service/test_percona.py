@@ -34,7 +34,7 @@ def image() -> str:
     for words in (["image", "inspect", name], ["pull", "--quiet", name]):
         try:
             done = subprocess.run(["docker", *words], capture_output=True, timeout=600, check=False)
-        except (OSError, subprocess.TimeoutExpired):
+        except OSError, subprocess.TimeoutExpired:
             break
         if done.returncode == 0:
             return name

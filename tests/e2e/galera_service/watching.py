@@ -266,7 +266,7 @@ class _Keys:
     client_key: str
 
     @classmethod
-    def of(cls, name: str) -> "_Keys":
+    def of(cls, name: str) -> _Keys:
         now, ends = datetime.now(UTC), datetime.now(UTC) + timedelta(days=1)
         keys = [new_key() for _ in range(3)]
         authority = self_signed(keys[0], "tried", begins=now, ends=ends)

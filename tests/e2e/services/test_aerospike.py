@@ -61,7 +61,7 @@ def facts(host: str) -> dict[str, str]:
     """Return a node's statistics; none while it does not answer."""
     try:
         return pairs(info(host, "statistics")["statistics"])
-    except (OSError, InfoError):
+    except OSError, InfoError:
         return {}
 
 

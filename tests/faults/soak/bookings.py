@@ -58,7 +58,7 @@ class Bookings:
                         if last < seat:
                             self.findings.append(f"the {port} port missed seat {seat} on {member}")
 
-    def _sell(self, writer: "pymysql.Connection[pymysql.cursors.Cursor]") -> int:
+    def _sell(self, writer: pymysql.Connection[pymysql.cursors.Cursor]) -> int:
         rows(writer, "BEGIN")
         rows(writer, "SELECT id FROM booking.shows FOR UPDATE")
         ((last, member),) = rows(writer, _LAST_SEAT)

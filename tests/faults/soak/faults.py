@@ -83,7 +83,7 @@ def _shortage(limit: Callable[[Server, int], None]) -> Callable[[list[Server], S
         def strike(server: Server) -> None:
             try:
                 limit(server, found[server])
-            except (OSError, AssertionError):
+            except OSError, AssertionError:
                 if sickness.is_running(found[server]):  # otherwise the activity or the fault has ended it
                     raise
 

@@ -35,7 +35,7 @@ class Plan:
         return random.Random(f"{self.seed} {purpose}")  # noqa: S311 - it has to repeat
 
     @classmethod
-    def named(cls, name: str) -> "Plan":
+    def named(cls, name: str) -> Plan:
         """Parse a round's name. The seed, and then the servers, may be left out. Raises ValueError."""
         activity, fault, extent, seed = name.split(":") + [""] * (3 - name.count(":"))
         number = int(seed or random.SystemRandom().randrange(10**6))

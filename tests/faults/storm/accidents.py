@@ -153,7 +153,7 @@ class Accidents:
         first, other = accident.targets
         try:
             address = self.supervised.members.address(other)
-        except (AssertionError, KeyError):
+        except AssertionError, KeyError:
             return
         if address:
             self._in_network(first, f"iptables -w -A INPUT -s {address} -j DROP")

@@ -24,7 +24,7 @@ class Attendance:
         self._over = threading.Event()
         self._watcher = threading.Thread(target=self._watch, daemon=True)
 
-    def __enter__(self) -> "Attendance":
+    def __enter__(self) -> Attendance:
         self._watcher.start()
         return self
 

@@ -45,14 +45,14 @@ class StormLedger:
     attempts: int = 0
     _over: threading.Event = field(default_factory=threading.Event)
     _threads: list[threading.Thread] = field(default_factory=list)
-    _serial: "itertools.count[int]" = field(default_factory=itertools.count)
+    _serial: itertools.count[int] = field(default_factory=itertools.count)
     _latest: float = 0.0
 
     def prepare(self) -> None:
         for statement in _TABLES:
             self.members.sql(self.numbers[0], statement)
 
-    def __enter__(self) -> "StormLedger":
+    def __enter__(self) -> StormLedger:
         self._over.clear()
         self._latest = self.clock()
         self._threads = [threading.Thread(target=self._write, args=(n,)) for n in self.numbers]
@@ -72,10 +72,10 @@ class StormLedger:
                     made.autocommit(False)
                     while not self._over.wait(0.03):
                         self._transact(made, n)
-            except (pymysql.Error, OSError, AssertionError, KeyError):
+            except pymysql.Error, OSError, AssertionError, KeyError:
                 self._over.wait(0.2)
 
-    def _transact(self, connection: "pymysql.Connection[pymysql.cursors.Cursor]", n: int) -> None:
+    def _transact(self, connection: pymysql.Connection[pymysql.cursors.Cursor], n: int) -> None:
         self.attempts += 1
         entry = f"{n}-{next(self._serial)}"
         with connection.cursor() as cursor:

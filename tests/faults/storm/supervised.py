@@ -34,7 +34,7 @@ class MemberLogs:
         self._followers.append(follower)
         threading.Thread(target=self._listen, args=(member, follower), daemon=True).start()
 
-    def _listen(self, member: int, follower: "subprocess.Popen[bytes]") -> None:
+    def _listen(self, member: int, follower: subprocess.Popen[bytes]) -> None:
         assert follower.stdout is not None
         with (self.directory / f"galera-{member}.log").open("ab") as kept:
             kept.write(b"---- a new container\n")
@@ -93,7 +93,7 @@ class Supervised:
         self._processes: dict[int, int] = {}
         self.attendance = Attendance(NUMBERS, self._processes)
 
-    def __enter__(self) -> "Supervised":
+    def __enter__(self) -> Supervised:
         self.attendance.__enter__()
         for thread in self._threads:
             thread.start()

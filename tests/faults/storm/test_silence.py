@@ -26,7 +26,7 @@ def ledger(members: Members, supervised: Supervised) -> StormLedger:
 def takes_writes(members: Members, n: int) -> bool:
     try:
         members.sql(n, "INSERT INTO storm.entries (entry, writer) VALUES ('alone', 0)")
-    except (pymysql.Error, OSError, KeyError):
+    except pymysql.Error, OSError, KeyError:
         return False
     return True
 

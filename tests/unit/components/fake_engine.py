@@ -69,7 +69,7 @@ class FakeEngine(mocks.MockMonitor):
     def __init__(
         self,
         world: World,
-        previous: "FakeEngine | None",
+        previous: FakeEngine | None,
         *,
         preview: bool,
         stack: str,

@@ -79,7 +79,7 @@ def _transferred(made: pulumi.Resource, properties: Mapping[str, Any], custom: b
 
 def _resolve(
     made: pulumi.Resource,
-    future: "asyncio.Future[Any]",
+    future: asyncio.Future[Any],
     value: Any,
     is_known: bool,
     is_secret: bool,

@@ -60,7 +60,7 @@ def run_inside(program: Callable[[], None], monitor: Monitor, stack_name: str, *
         with asyncio.Runner(loop_factory=_Loop) as runner:
             runner.run(run_in_stack(program))  # type: ignore[arg-type]
 
-    def register(hook: pulumi.ResourceHook) -> "asyncio.Future[None]":
+    def register(hook: pulumi.ResourceHook) -> asyncio.Future[None]:
         monitor.hooks[hook.name] = hook
         registered = asyncio.get_event_loop().create_future()
         registered.set_result(None)
@@ -100,7 +100,7 @@ class _Loop(asyncio.SelectorEventLoop):
             elif not due.cancelled():
                 due._run()
 
-    def run_in_executor(self, _executor: Any, func: Callable[..., Any], *args: Any) -> "asyncio.Future[Any]":
+    def run_in_executor(self, _executor: Any, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:
         done = self.create_future()
         try:
             done.set_result(func(*args))
@@ -110,7 +110,7 @@ class _Loop(asyncio.SelectorEventLoop):
 
 
 @contextmanager
-def _shortened(outstanding: "set[asyncio.Future[Any]]", *, preview: bool) -> Iterator[None]:
+def _shortened(outstanding: set[asyncio.Future[Any]], *, preview: bool) -> Iterator[None]:
     def track(made: pulumi.Output[Any]) -> None:
         outstanding.add(made._data)
 

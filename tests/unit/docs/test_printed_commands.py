@@ -49,7 +49,7 @@ def is_accepted(words: list[str]) -> bool:
                 sandbox.parse(words[1:])
     except SystemExit as ended:
         return not ended.code
-    except (ToolError, click.UsageError):
+    except ToolError, click.UsageError:
         return False
     return True
 

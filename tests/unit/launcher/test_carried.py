@@ -1,7 +1,5 @@
 """Tests what gets into a wheel and into a project: what the repository holds, and no more."""
 
-import ast
-import shutil
 from pathlib import Path
 
 import pytest
@@ -100,11 +98,3 @@ def test_a_project_has_its_own_name_and_is_no_template(tmp_path: Path) -> None:
 def test_a_name_is_found_as_people_write_it(tmp_path: Path, line: str) -> None:
     (tmp_path / "Pulumi.yaml").write_text(f"# our project\n{line}\nmain: .\n")
     assert carried.name_of(tmp_path) == "shop"
-
-
-def test_the_command_can_be_read_by_an_old_python() -> None:
-    files = [*(ROOT / "galera_swarm").glob("*.py"), *(ROOT / "galera_swarm" / "launcher").glob("*.py")]
-    assert shutil.which("git")
-    for file in files:
-        ast.parse(file.read_text(), str(file), feature_version=(3, 9))
-    assert len(files) > 5

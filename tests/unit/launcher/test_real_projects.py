@@ -223,7 +223,7 @@ def test_a_copy_of_0_2_0_has_to_be_updated_first(release: Release, tmp_path: Pat
 
 
 def test_an_old_python_is_left_before_our_code_is_read(project: Path, tmp_path: Path) -> None:
-    python(tmp_path, "python3.12", '[ "$1" = -c ] || echo "newer: $*"')
+    python(tmp_path, "python3.15", '[ "$1" = -c ] || echo "newer: $*"')
     starter = str(project / "tools" / "run")
     assert started(tmp_path, starter, "--help").stdout == f"newer: {starter} --help\n"
 

@@ -9,5 +9,4 @@ import pytest
 def test_a_star_import_has_the_resources(package: str, name: str) -> None:
     names: dict[str, object] = {}
     exec(f"from providers.{package} import *", names)  # noqa: S102
-    assert name in names
-    assert "lazy" not in names
+    assert isinstance(names[name], type)

@@ -95,7 +95,7 @@ def test_the_check_and_the_program_accept_the_same_keys(tmp_path: Path, content:
     refused = bool(found_with(content, tmp_path))
     try:
         key_pair(tmp_path / "my key", "comment")
-    except (SshKeyFileError, UnicodeDecodeError):
+    except SshKeyFileError, UnicodeDecodeError:
         assert refused
     else:
         assert not refused

@@ -9,9 +9,6 @@ import pytest
 from galera_swarm.workstation.checkout import CONSTRAINTS, REQUIREMENTS
 from galera_swarm.workstation.install import python_packages
 
-#: A virtual environment of Python 3.11 begins with these, a newer one does not; nothing of ours needs them.
-BROUGHT_BY_PYTHON = {"setuptools"}
-
 
 def normal(name: str) -> str:
     return re.sub(r"[-_.]+", "-", name).lower()
@@ -28,7 +25,7 @@ def test_every_installed_package_is_pinned() -> None:
     pinned = pins(*REQUIREMENTS, CONSTRAINTS)
     installed = {normal(distribution.name): distribution.version for distribution in distributions()}
     floating = {name: version for name, version in installed.items() if pinned.get(name) != version}
-    assert floating.keys() <= BROUGHT_BY_PYTHON
+    assert floating == {}
 
 
 def test_no_version_is_pinned_twice() -> None:
@@ -51,13 +48,13 @@ def test_a_changed_constraint_makes_the_step_run_again(
 
 
 @pytest.mark.parametrize(
-    ("machines", "is_there"), [("python3.11", True), ("python3.13", False), ("python3", True)]
+    ("machines", "is_there"), [("python3.15", True), ("python3.16", False), ("python3", True)]
 )
 def test_packages_of_the_python_before_a_system_upgrade_do_not_count(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, machines: str, is_there: bool
 ) -> None:
     venv = tmp_path / ".venv"
-    for directory in (venv / "bin", venv / "lib" / "python3.11"):
+    for directory in (venv / "bin", venv / "lib" / "python3.15"):
         directory.mkdir(parents=True)
     for program in (tmp_path / machines, venv / "bin" / "slcli", venv / "bin" / "ruff"):
         program.touch()

@@ -85,8 +85,7 @@ def test_a_missing_browser_is_named_with_the_command_that_provides_it(
 
 
 def test_versions_follow_the_requirements() -> None:
-    text = checkout.REQUIREMENTS[0].read_text()
-    assert f"pulumi=={checkout.engine_version()}\n" in text
+    assert engine_install.is_new_enough(checkout.engine_version(), checkout.pinned("pulumi"))
     assert set(checkout.plugin_versions()) == {"docker", "command"}
     modules = (checkout.ROOT / "tools" / "engine" / "go.mod").read_text()
     assert f"github.com/pulumi/pulumi/pkg/v3 v{checkout.engine_version()}\n" in modules

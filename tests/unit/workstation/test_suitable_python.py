@@ -23,12 +23,12 @@ def test_this_python_is_new_enough() -> None:
 @pytest.mark.parametrize(
     ("there", "chosen"),
     [
-        ({"python3.11": "exit 0"}, "python3.11"),
-        ({"python3.11": "exit 0", "python3.13": "exit 0", "python3.9": "exit 0"}, "python3.13"),
+        ({"python3.15": "exit 0"}, "python3.15"),
+        ({"python3.15": "exit 0", "python3.17": "exit 0", "python3.9": "exit 0"}, "python3.17"),
         # Like a version manager's shims for a version that is not installed.
-        ({"python3.12": "exit 0", "python3.13": "exit 127"}, "python3.12"),
-        ({"python3.10": "exit 0", "python3": "exit 0"}, ""),
-        ({"python3.13": "exit 1"}, ""),
+        ({"python3.16": "exit 0", "python3.17": "exit 127"}, "python3.16"),
+        ({"python3.14": "exit 0", "python3": "exit 0"}, ""),
+        ({"python3.17": "exit 1"}, ""),
         ({}, ""),
     ],
 )
@@ -45,7 +45,7 @@ def test_an_old_one_finds_the_newest_that_works(
 @pytest.mark.parametrize("name", STARTERS)
 def test_a_starter_continues_in_the_newer_python(tmp_path: Path, name: str) -> None:
     starter = str(ROOT / "tools" / name)
-    python(tmp_path, "python3.12", f'[ "$1" = -c ] || echo "newer: $*"; exec "{sys.executable}" "$@"')
+    python(tmp_path, "python3.16", f'[ "$1" = -c ] || echo "newer: $*"; exec "{sys.executable}" "$@"')
     done = started(tmp_path, starter, "--help")
     assert (done.returncode, done.stderr) == (0, "")
     assert done.stdout.startswith(f"newer: {starter} --help\nusage: tools/{name}")
@@ -55,8 +55,8 @@ def test_a_starter_continues_in_the_newer_python(tmp_path: Path, name: str) -> N
 def test_without_a_newer_one_the_remedy_is_named(tmp_path: Path, name: str) -> None:
     done = started(tmp_path, str(ROOT / "tools" / name), "--help")
     assert done.returncode == 1
-    assert "needs Python 3.11 or newer; python3 is 3.10" in done.stderr
-    assert "apt-get install python3.11 python3.11-venv" in done.stderr
+    assert "needs Python 3.15 or newer; python3 is 3.10" in done.stderr
+    assert "put python3.15 on PATH" in done.stderr
     assert "Traceback" not in done.stderr
 
 
@@ -112,10 +112,19 @@ def install_packages(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *minors: i
 def test_a_future_python_leaves_the_packages_to_a_known_one(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    install_packages(tmp_path, monkeypatch, 30, 12)
-    assert (tmp_path / ".venv/lib/python3.12").exists()
+    install_packages(tmp_path, monkeypatch, 30, 15)
+    assert (tmp_path / ".venv/lib/python3.15").exists()
 
 
 def test_a_future_python_alone_names_the_known_ones(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    with pytest.raises(ToolError, match=r"pinned for Python 3\.11 to 3\."):
+    with pytest.raises(ToolError, match=r"pinned for Python 3\.15"):
         install_packages(tmp_path, monkeypatch, 30)
+
+
+def test_an_environment_of_an_older_python_is_replaced(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / ".venv/lib/python3.11").mkdir(parents=True)
+    monkeypatch.setattr(python_packages, "_usable", lambda: True)
+    install_packages(tmp_path, monkeypatch, 15)
+    assert [path.name for path in (tmp_path / ".venv/lib").iterdir()] == ["python3.15"]

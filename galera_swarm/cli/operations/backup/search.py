@@ -56,7 +56,7 @@ def search(
     searcher = _searcher(agents)
     try:
         searcher.run("find", words, str(start), on_line=handle_line)
-    except (KeyboardInterrupt, BrokenPipeError):
+    except KeyboardInterrupt, BrokenPipeError:
         searcher.stop("find")
         raise
     return sorted(found, key=lambda match: (match.time, int(match.gtid.rpartition("-")[2])), reverse=True)

@@ -14,7 +14,7 @@ from providers.patience import size_text
 from providers.ssh import SshError
 
 
-def _agent(outputs: Outputs, *, reads_source: bool = False) -> "closing[Agent]":
+def _agent(outputs: Outputs, *, reads_source: bool = False) -> closing[Agent]:
     place = outputs["backup"]["uploads"]
     target = targets(outputs)[place["server"]]
     return closing(

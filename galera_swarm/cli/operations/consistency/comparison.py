@@ -68,7 +68,7 @@ class Comparison:
         raise OperationError(message)
 
     def _round(self, stack: ExitStack) -> None:
-        def session(name: str) -> "SqlConnection":
+        def session(name: str) -> SqlConnection:
             connection = stack.enter_context(self.members[name]())
             rows(connection, checksums.SESSION)
             return connection

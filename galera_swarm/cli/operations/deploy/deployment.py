@@ -8,13 +8,13 @@ inputs of its provider.
 import json
 import re
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 from galera_swarm.cli.client.state_file import latest
 from galera_swarm.cli.operations.deploy.docker_objects import IMMUTABLE
 
 #: A resource in the state, or the inputs of its provider.
-Properties: TypeAlias = Mapping[str, Any]
+type Properties = Mapping[str, Any]
 _KEY_FILE = re.compile(r'"keyFile": "[^"]*"')
 
 

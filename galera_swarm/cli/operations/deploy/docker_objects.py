@@ -97,7 +97,7 @@ def _run(command: list[str]) -> subprocess.CompletedProcess[str] | None:
             timeout=_TIMEOUT_SECONDS,
             check=False,
         )
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return None
 
 

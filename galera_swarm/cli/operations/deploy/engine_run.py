@@ -58,7 +58,7 @@ class EngineStack:
     environment: dict[str, str]
 
     @classmethod
-    def open(cls, name: str) -> "EngineStack":
+    def open(cls, name: str) -> EngineStack:
         """Find out where the stack's state and cloud are, without creating the stack.
 
         Raises ToolError if the state is in the checkout but a later login points elsewhere, or if this user

@@ -85,7 +85,7 @@ def parse_version(text: str) -> Version | None:
             message = "a newer release of galera-swarm has deployed this stack"
             raise ToolError(message, "git pull, or galera-swarm update")
         return Version(**{field.name: found[field.name] for field in fields(Version)})
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return None
 
 

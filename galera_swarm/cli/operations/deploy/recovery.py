@@ -111,7 +111,7 @@ def release_lock(directory: Path, stack: str) -> None:
     for lock in (directory / "locks").glob(f"**/{stack}/*.json"):
         try:
             holder = json.loads(lock.read_text())
-        except (FileNotFoundError, json.JSONDecodeError):
+        except FileNotFoundError, json.JSONDecodeError:
             continue
         pid = int(holder.get("pid", 0))
         if holder.get("hostname") != socket.gethostname():

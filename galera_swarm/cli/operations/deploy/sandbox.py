@@ -61,6 +61,6 @@ def _api_listens(stack: str) -> bool:
     try:
         address = urlsplit(endpoint_of(stack_config(stack)))
         socket.create_connection((address.hostname or "localhost", address.port or 80), timeout=1).close()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     return True

@@ -22,7 +22,7 @@ class Silence:
         self._environment = environment
         self._keeper: subprocess.Popen[bytes] | None = None
 
-    def __enter__(self) -> "Silence":
+    def __enter__(self) -> Silence:
         return self
 
     def begin(self) -> None:

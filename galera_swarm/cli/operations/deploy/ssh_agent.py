@@ -62,7 +62,7 @@ def _has_passphrase(file: str) -> bool:
     return b"passphrase" in done.stderr
 
 
-def _add(files: list[str], agent: "subprocess.Popen[bytes]") -> None:
+def _add(files: list[str], agent: subprocess.Popen[bytes]) -> None:
     deadline = time.monotonic() + _START_SECONDS
     while not agent_answers(os.environ) and agent.poll() is None and time.monotonic() < deadline:
         time.sleep(0.02)

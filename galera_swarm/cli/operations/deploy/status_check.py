@@ -47,7 +47,7 @@ class StatusCheck:
         self._environment = dict(environment)
         self._shown: Verdict | None = None
 
-    def __enter__(self) -> "StatusCheck":
+    def __enter__(self) -> StatusCheck:
         self._early = subprocess.Popen(
             self._command,
             cwd=ROOT,

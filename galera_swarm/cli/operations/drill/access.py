@@ -57,7 +57,7 @@ class Access:
         }
 
     @contextmanager
-    def sql_on(self, member: str) -> Iterator["SqlConnection"]:
+    def sql_on(self, member: str) -> Iterator[SqlConnection]:
         """Yield a connection with autocommit to exactly this member."""
         with (
             connect(self.members[member].target, deadline_seconds=SSH_SECONDS) as server,
@@ -113,7 +113,7 @@ class Client:
         self._access, self._user = access, "root"
         self.address, self.member = "{1}:{2}".format(*self._routes[0]), ""
 
-    def __enter__(self) -> "Client":
+    def __enter__(self) -> Client:
         """Open the SSH sessions beforehand, so that no login counts as a pause of the writes."""
         for link, _, _ in self._routes:
             self._authority = verified_by(link.session())
@@ -131,7 +131,7 @@ class Client:
         return any(link.logins > 1 for link, _, _ in self._routes)
 
     @contextmanager
-    def connect(self, refusals: int) -> Iterator["SqlConnection"]:
+    def connect(self, refusals: int) -> Iterator[SqlConnection]:
         """Yield a connection. Each failure so far (`refusals`) moves on to the next address."""
         link, host, port = self._routes[refusals % len(self._routes)]
         with sql(

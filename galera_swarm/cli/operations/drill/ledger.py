@@ -85,7 +85,7 @@ class Ledger:
                 self.refusals.append(f"{what} at {time.monotonic() - begun:.1f} s: {exc}")
                 stop.wait(0.05)
 
-    def _insert(self, connection: "SqlConnection", table: str, stop: threading.Event) -> None:
+    def _insert(self, connection: SqlConnection, table: str, stop: threading.Event) -> None:
         """Insert rows until the block ends or a ping fails."""
         while True:
             number = next(self._numbers)
@@ -98,16 +98,16 @@ class Ledger:
                 return
 
 
-def is_alive(connection: "SqlConnection") -> bool:
+def is_alive(connection: SqlConnection) -> bool:
     """Return whether the server still has the session."""
     try:
         connection.ping(reconnect=False)
-    except (pymysql.err.MySQLError, OSError):
+    except pymysql.err.MySQLError, OSError:
         return False
     return True
 
 
-def rows_on(member: "SqlConnection", table: str) -> set[int]:
+def rows_on(member: SqlConnection, table: str) -> set[int]:
     """Return the rows that a member has once it has applied all earlier commits."""
     until = time.monotonic() + _VIEW_SECONDS
     while True:

@@ -28,7 +28,7 @@ class Signals:
     def __init__(self) -> None:
         self._is_pending = self._is_armed = False
 
-    def __enter__(self) -> "Signals":
+    def __enter__(self) -> Signals:
         # An ignored signal stays ignored, as under `nohup`.
         numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
         handled = [number for number in numbers if signal.getsignal(number) != signal.SIG_IGN]

@@ -68,7 +68,7 @@ def _take_stale(members: Sequence[Member], target: Path, reasons: dict[str, str]
 def _applied(member: Member) -> int:
     try:
         status = member_status(member.session, member.name)
-    except (SshError, EtcdError):
+    except SshError, EtcdError:
         status = None
     return status.applied if status else -1
 

@@ -35,7 +35,7 @@ class Plan:
     unchecked: list[str] = field(default_factory=list)
     refusal: str = ""
 
-    def add(self, other: "Plan") -> None:
+    def add(self, other: Plan) -> None:
         """Add another plan to this one. Several servers may report the same finding, which is kept once."""
         self.repairs = [*{repair.fault: repair for repair in (*self.repairs, *other.repairs)}.values()]
         self.faults = [*dict.fromkeys([*self.faults, *other.faults])]

@@ -215,7 +215,7 @@ class _Batch:
         raise OperationError(message)
 
 
-def _print_results(client: "subprocess.Popen[bytes]") -> int:
+def _print_results(client: subprocess.Popen[bytes]) -> int:
     """Copy the client's output to stdout as it arrives; returns its exit status. Raises OSError."""
     if client.stdout:
         with client.stdout:

@@ -148,7 +148,7 @@ def _at(value: Any, path: KeyPath) -> Any:
     for step in path:
         try:
             value = value[step]
-        except (LookupError, TypeError):
+        except LookupError, TypeError:
             return None
     return value
 

@@ -55,7 +55,7 @@ def without_api_key(stack_file: str) -> str:
         remains = any(
             isinstance(section, dict) and isinstance(section.get("apiKey"), dict) for section in sections
         )
-    except (yaml.YAMLError, AttributeError, KeyError, TypeError):
+    except yaml.YAMLError, AttributeError, KeyError, TypeError:
         remains = text != stack_file
     if remains:
         message = (
@@ -71,10 +71,9 @@ def parse_bundle(text: str | bytes) -> Bundle:
     try:
         found = json.loads(text)
         if version := parse_version(found["version"]):
-            return Bundle(
-                **{field.name: found[field.name] for field in fields(Bundle)} | {"version": version}
-            )
-    except (ValueError, KeyError, TypeError):
+            found["version"] = version
+            return Bundle(**{field.name: found[field.name] for field in fields(Bundle)})
+    except ValueError, KeyError, TypeError:
         pass
     message = "it is not a complete copy of a state"
     raise OperationError(message)

@@ -1,6 +1,6 @@
 module galera-swarm/sandbox/images/consul
 
-go 1.24.0
+go 1.27.0
 
 exclude (
 	github.com/hashicorp/go-msgpack v1.1.5

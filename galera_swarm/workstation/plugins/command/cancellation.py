@@ -1,7 +1,5 @@
 """Lets our substitute for Pulumi's plugin `command` interrupt its running commands when Pulumi cancels."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

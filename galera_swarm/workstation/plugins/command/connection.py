@@ -4,8 +4,6 @@ It follows a resource's property `connection`: it retries, uses a bastion if one
 key if one is expected. "Revealed" properties have had Pulumi's secret wrappers removed.
 """
 
-from __future__ import annotations
-
 import io
 import socket
 from collections.abc import Iterator
@@ -187,7 +185,7 @@ def _private_key(endpoint: Endpoint) -> paramiko.PKey | None:
         except paramiko.PasswordRequiredException as exc:
             message = f"the private key for {endpoint!r} is encrypted: give connection.privateKeyPassword"
             raise CommandError(message) from exc
-        except (paramiko.SSHException, ValueError, IndexError):
+        except paramiko.SSHException, ValueError, IndexError:
             continue
     message = (
         f"the private key for {endpoint!r} cannot be read: "

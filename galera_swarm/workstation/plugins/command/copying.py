@@ -1,7 +1,5 @@
 """Copies a file, text or directory over SFTP, for our substitute for Pulumi's plugin `command`."""
 
-from __future__ import annotations
-
 import posixpath
 import stat
 from pathlib import Path

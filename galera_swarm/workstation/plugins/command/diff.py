@@ -4,8 +4,6 @@ As in the published plugin, a change in `triggers` replaces the resource, and an
 The caller, server.py, makes one exception: any change replaces a `CopyFile`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

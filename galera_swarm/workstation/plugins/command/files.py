@@ -3,8 +3,6 @@
 They are found by globs, and recorded with the hashes that Pulumi would compute.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import struct

@@ -1,7 +1,5 @@
 """Runs one command on this machine, for our substitute for Pulumi's plugin `command`."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

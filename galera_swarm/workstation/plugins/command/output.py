@@ -4,8 +4,6 @@
 output unmasked, but marked as secret if it may contain one (`as_outputs`).
 """
 
-from __future__ import annotations
-
 import codecs
 import threading
 from collections.abc import Callable, Iterable, Iterator

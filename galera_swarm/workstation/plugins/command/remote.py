@@ -1,7 +1,5 @@
 """Runs one command on a server over SSH, for our substitute for Pulumi's plugin `command`."""
 
-from __future__ import annotations
-
 import threading
 
 import paramiko

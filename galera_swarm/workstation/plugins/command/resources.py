@@ -1,7 +1,5 @@
 """Creates, updates and deletes each resource type of our substitute for Pulumi's plugin `command`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Protocol

@@ -5,8 +5,6 @@ a state to be clean under both. `tests/unit/workstation/command/test_schema.py` 
 installed SDK.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

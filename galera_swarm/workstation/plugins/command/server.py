@@ -2,15 +2,13 @@
 
 # ruff: noqa: N802 - the protocol names the methods
 
-from __future__ import annotations
-
 import os
 import secrets
 import sys
 import threading
 from collections.abc import Callable
 from concurrent import futures
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 import grpc  # type: ignore[import-untyped]
 from google.protobuf import empty_pb2  # type: ignore[import-untyped]
@@ -28,8 +26,6 @@ _CONCURRENT_CALLS = 256
 _MAX_MESSAGE_BYTES = 400 * 1024 * 1024
 _ENGINE_CHECK_SECONDS = 1.0
 _KINDS = {"add": "ADD", "delete": "DELETE", "update": "UPDATE"}
-
-T = TypeVar("T")
 
 
 class CommandServer(provider_pb2_grpc.ResourceProviderServicer):
@@ -191,7 +187,7 @@ def _failures(wrong: dict[str, str]) -> list[Any]:
     return [proto.CheckFailure(property=name, reason=reason) for name, reason in wrong.items()]
 
 
-def _guarded(context: Any, call: Callable[[], T]) -> T:
+def _guarded[T](context: Any, call: Callable[[], T]) -> T:
     try:
         return call()
     except CommandError as exc:

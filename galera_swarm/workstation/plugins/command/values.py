@@ -4,8 +4,6 @@
 file would never be copied again) and do not know Pulumi's marker for a value that is not known yet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

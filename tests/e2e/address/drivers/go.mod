@@ -1,6 +1,6 @@
 module probe
 
-go 1.21.0
+go 1.27.0
 
 require github.com/go-sql-driver/mysql v1.9.3
 

@@ -58,7 +58,7 @@ class FakeServers(dict[str, FakeServer]):
     def __missing__(self, host: str) -> FakeServer:
         return self.setdefault(host, FakeServer())
 
-    def answer(self, monkeypatch: pytest.MonkeyPatch) -> "FakeServers":
+    def answer(self, monkeypatch: pytest.MonkeyPatch) -> FakeServers:
         monkeypatch.setattr(survey, "_enter", self.enter)
         return self
 

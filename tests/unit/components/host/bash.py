@@ -23,7 +23,7 @@ def run_functions(
     values: Mapping[str, Value] | None = None,
     overrides: str = "",
     fakes: Mapping[str, str] | None = None,
-) -> "subprocess.CompletedProcess[str]":
+) -> subprocess.CompletedProcess[str]:
     """Run `call` after the functions of `files` and then `overrides`. `fakes` come before the real commands.
 
     Fakes are for the plain shell, which starts in half the time; `last` is their last argument.

@@ -18,7 +18,7 @@ FAKES = {
 
 def probe(
     room: Path, call: str, *, filesystem: str = "btrfs", device: str = "auto", **more: Any
-) -> "subprocess.CompletedProcess[str]":
+) -> subprocess.CompletedProcess[str]:
     """Return one call of the probe's functions on the machine in `room`."""
     return run_functions(
         room,

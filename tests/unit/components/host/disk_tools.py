@@ -143,7 +143,7 @@ class FakeServer:
 
     def set_up(
         self, killed_at: str = "", fakes: Mapping[str, str] | None = None
-    ) -> "subprocess.CompletedProcess[str]":
+    ) -> subprocess.CompletedProcess[str]:
         """Run the step; it is killed when the first call of `killed_at` has done its work.
 
         `fakes` are bodies of commands that do something else than usual.

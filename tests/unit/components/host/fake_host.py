@@ -62,7 +62,7 @@ class FakeHost(Namespaces):
         (self.room / "program").write_text(program)
         self.run("host", f"sh {self.room}/program {argument}")
 
-    def keep(self, checksum: str) -> "subprocess.CompletedProcess[str]":
+    def keep(self, checksum: str) -> subprocess.CompletedProcess[str]:
         """Return one of the checks that the service on each server makes with the program."""
         return self.run("host", f"sh {self.room}/program keep '{checksum.strip()}'")
 

@@ -51,7 +51,7 @@ class Entry:
 class FakeEtcdServer(Session):
     """One server: a real shell for its volume, the model for etcdctl."""
 
-    def __init__(self, cluster: "FakeEtcd", root: Path, number: int) -> None:
+    def __init__(self, cluster: FakeEtcd, root: Path, number: int) -> None:
         self.name, self.root, self.cluster = f"10.141.0.{number}", root, cluster
         self.member, self.url = f"etcd-{number}", f"https://10.141.0.{number}:2380"
         self.is_up, self.is_running = True, False

@@ -32,7 +32,7 @@ class FakeMaria:
     version: str = "10.11.6-MariaDB-0+deb12u1"
 
     @contextmanager
-    def any_member(self, props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterator["FakeMaria"]:
+    def any_member(self, props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterator[FakeMaria]:
         assert {"members", "port", "root_password"} <= set(props)
         if not self.is_up:
             message = "no member of the cluster takes SQL"

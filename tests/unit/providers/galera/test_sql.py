@@ -39,7 +39,7 @@ class FakeChannel:
 
     def settimeout(self, _seconds: float | None) -> None: ...
 
-    def makefile(self, _mode: str) -> "FakeChannel":
+    def makefile(self, _mode: str) -> FakeChannel:
         return self
 
     def read(self, count: int) -> bytes:

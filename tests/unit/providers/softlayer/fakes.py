@@ -1,7 +1,5 @@
 """A fake clock and a fake account: enough of the API to play through every outcome of an order."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta

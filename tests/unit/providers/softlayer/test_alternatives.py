@@ -1,7 +1,5 @@
 """The alternatives that are suggested when an order is refused."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

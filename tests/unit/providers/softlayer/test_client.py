@@ -1,7 +1,5 @@
 """The client's retries, their time limits, and its rate limiting."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests where credentials come from, and the errors when they are missing."""
 
-from __future__ import annotations
-
 import json
 import pickle
 from typing import Any

@@ -1,7 +1,5 @@
 """Drift found by a refresh is kept out of the inputs if correcting it would replace or restart the server."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The classification of failed calls, and their error messages."""
 
-from __future__ import annotations
-
 from xml.parsers.expat import ExpatError
 from xmlrpc.client import ResponseError
 

@@ -1,7 +1,5 @@
 """The diff table: the effect of each changed field. Unknown values never cause a replacement."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests which declarations are refused, with the field that is wrong."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The round trip through the API's format: an ordered guest reads back as it was declared."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

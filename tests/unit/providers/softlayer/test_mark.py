@@ -1,7 +1,5 @@
 """The ownership tag in an order's user data: adding it, removing it, and keeping the user's text intact."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The maximum monthly cost, for each case of the table in providers/softlayer/maximum.py."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 
 import pytest

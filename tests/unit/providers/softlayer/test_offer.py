@@ -1,7 +1,5 @@
 """The cost lines of a preview."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The order lock: one holder per name on a machine, released when its process ends."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """Whatever happens to an order, there is at most one order and one guest."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The price in a verified order."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests when a guest counts as ready, idle or gone, and the messages when a wait times out."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

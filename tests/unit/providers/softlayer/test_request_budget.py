@@ -1,7 +1,5 @@
 """The rate limiter: even after a burst, shared by all processes, and slower after the cloud names a limit."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The resources as a program declares them: every output becomes an attribute, every input a property."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import subprocess

@@ -1,7 +1,5 @@
 """Many guests are read with one request, and none is taken for gone because a list leaves it out."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 
 from providers.softlayer.roll_call import GuestCache

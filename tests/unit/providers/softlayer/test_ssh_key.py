@@ -1,7 +1,5 @@
 """A malformed API response does not make an SSH key count as gone."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Finding a stack's traces in an account: marked guests, guests too new for a mark, and pending orders."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

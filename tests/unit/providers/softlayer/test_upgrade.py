@@ -1,7 +1,5 @@
 """Tests which offers an upgrade orders, out of a list in which the same size stands several times."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

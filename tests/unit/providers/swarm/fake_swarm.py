@@ -46,7 +46,7 @@ class FakeService:
     cluster: str = "galera"
     wanted: int = 1
 
-    def places(self, swarm: "FakeSwarm") -> list[tuple[str, str]]:
+    def places(self, swarm: FakeSwarm) -> list[tuple[str, str]]:
         """Return the slot and node id of each of its tasks whose exit has not been reported."""
         names = {name for name, service in swarm.services.items() if service is self}
         return [
@@ -64,7 +64,7 @@ class FakeSwarm:
     swarm_id: str
     nodes: dict[str, FakeNode] = field(default_factory=dict)
     token: str = "SWMTKN-worker"
-    services: dict[str, "FakeService"] = field(default_factory=dict)
+    services: dict[str, FakeService] = field(default_factory=dict)
     refusal: str = ""
     """An error with which the managers refuse every second command; the retry succeeds."""
     refuses: bool = False
@@ -76,7 +76,7 @@ class FakeServer:
     """One server, with the swarm state that `docker info` would report."""
 
     host: str
-    cloud: "FakeCloud"
+    cloud: FakeCloud
     is_up: bool = True
     has_docker: bool = True
     docker_version: str = "26.1.5+dfsg1"

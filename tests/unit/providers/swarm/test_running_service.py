@@ -36,7 +36,7 @@ def reply(document: dict[str, Any], *tasks: dict[str, Any]) -> Completed:
 class FakeManager(Session):
     """Answers according to the clock; a broken session stays broken."""
 
-    def __init__(self, swarm: "FakeSwarm") -> None:
+    def __init__(self, swarm: FakeSwarm) -> None:
         self.name, self._swarm, self._broken = "10.140.0.1", swarm, False
 
     def run(

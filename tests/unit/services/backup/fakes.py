@@ -40,7 +40,7 @@ class FakeClock:
 class FakeMember:
     """A member that numbers every cluster write, and keeps binary log files in its volume."""
 
-    world: "World"
+    world: World
     name: str
     joined: int
     number: int = 100

@@ -60,7 +60,7 @@ class FakePeers:
         """Makes a fake `df` report this much free space."""
         self.program("df", f"printf 'Filesystem\\n/dev/x 1 2 {kilobytes} 100%% /\\n'")
 
-    def member(self, name: str, address: str) -> "Shell":
+    def member(self, name: str, address: str) -> Shell:
         shell = Shell(peers=self, name=name, address=address)
         listening = self.root / "peers" / address
         listening.mkdir()

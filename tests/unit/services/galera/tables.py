@@ -72,7 +72,7 @@ class Answer:
         }
         return "answer " + " ".join(f"{key}={value}" for key, value in words.items())
 
-    def but(self, **changes: object) -> "Answer":
+    def but(self, **changes: object) -> Answer:
         return replace(self, **changes)  # type: ignore[arg-type]
 
 

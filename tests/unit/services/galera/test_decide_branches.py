@@ -41,7 +41,7 @@ class Cluster:
     members: dict[str, Member] = field(default_factory=lambda: {name: Member() for name in NAMES})
     running: list[str] = field(default_factory=list)
     branch: list[int] = field(default_factory=list)
-    serial: "itertools.count[int]" = field(default_factory=lambda: itertools.count(1))
+    serial: itertools.count[int] = field(default_factory=lambda: itertools.count(1))
 
     def answer(self, name: str) -> Answer:
         member, running = self.members[name], name in self.running

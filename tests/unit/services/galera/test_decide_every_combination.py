@@ -29,7 +29,7 @@ def answer(member: str, state: str) -> Answer | None:
 
 def bootstrapping(decider: Decider, states: tuple[str, ...], absent: tuple[str, ...] = ()) -> set[str]:
     """Return the members that would bootstrap, each by its own verdict."""
-    answers = [answer for answer in map(answer, NAMES, states) if answer is not None]
+    answers = [answer for answer in map(answer, NAMES, states, strict=False) if answer is not None]
     verdicts = {answer.member: decider.decide(answer.member, answers, absent).verdict for answer in answers}
     assert "birth" not in verdicts.values(), "nobody has a permit"
     assert "join" not in verdicts.values(), "nobody is Primary"

@@ -64,7 +64,7 @@ class FakeSshServer:
         transport.set_subsystem_handler("sftp", paramiko.SFTPServer, _Files, root=self.root)
         try:
             transport.start_server(server=_Session(self))
-        except (OSError, EOFError, paramiko.SSHException):
+        except OSError, EOFError, paramiko.SSHException:
             transport.close()
 
 

@@ -1,6 +1,6 @@
 module galera-swarm/sandbox/images/etcd
 
-go 1.24.0
+go 1.27.0
 
 tool (
 	go.etcd.io/etcd/etcdctl/v3

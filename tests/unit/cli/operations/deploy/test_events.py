@@ -26,7 +26,7 @@ def failure_of(first, second):
             raise first
         except SwarmError:
             raise second from first
-    except (SwarmError, KeyError):
+    except SwarmError, KeyError:
         return traceback.format_exc().strip()
 
 
