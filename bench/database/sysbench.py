@@ -13,7 +13,7 @@ from pathlib import Path
 from galera_swarm.sandbox.nodes.base_system import BaseSystems
 from galera_swarm.sandbox.nodes.docker_cli import Docker
 from galera_swarm.sandbox.nodes.errors import HostError
-from galera_swarm.sandbox.nodes.image_sources import BOOKWORM
+from galera_swarm.sandbox.nodes.image_sources import BOOKWORM, Release
 from galera_swarm.sandbox.nodes.layout import checkout_layout
 from galera_swarm.sandbox.nodes.progress import Progress
 from tests.e2e.galera_service.members import docker
@@ -54,12 +54,12 @@ class Access:
     rows: int = ROWS
 
 
-def build(image: str = IMAGE, context: Path = Path(__file__).parent) -> None:
+def build(image: str = IMAGE, context: Path = Path(__file__).parent, release: Release = BOOKWORM) -> None:
     """Builds a client's image, with this machine's apt sources and proxies. Raises SysbenchError."""
     layout = checkout_layout()
     layout.state.mkdir(exist_ok=True)
     try:
-        base, proxies = BaseSystems(Docker(), layout, Progress()).ensure(BOOKWORM)
+        base, proxies = BaseSystems(Docker(), layout, Progress()).ensure(release)
     except HostError as exc:
         raise SysbenchError(str(exc)) from exc
     command = ["docker", "build", "--quiet", "--network=host", f"--tag={image}", f"--build-arg=BASE={base}"]

@@ -279,6 +279,7 @@ MODULES = (
         "galera_service/memory", 5, 15, f"{_members('supervision/memory')} components/host/shell/thrashing.sh"
     ),
     Module("galera_service/resources", 3, 15, _members("supervision/resources")),
+    Module("galera_service/frameworks", 4, 32, "docs/how-to/connect.md tests/e2e/galera_service/frameworks/"),
     Module("galera_service/installers", 5, 40, "tests/e2e/galera_service/applications/"),
     Module("galera_service/tls", 5, 12, _members("server/tls", "transfer/wsrep_sst")),
     Module(

@@ -161,8 +161,9 @@ COMMANDS = (
     Command(
         name="connect",
         summary="Print connection settings for applications, with every endpoint and the CA",
-        details="Formats: an option file for the `mariadb` client, a JDBC URL, code for SQLAlchemy and Go,\n"
-        "an HAProxy configuration for the application's host, and the CA certificate. None holds a password.",
+        details="Formats: a plain URL, an option file for the `mariadb` client, a JDBC URL, code for\n"
+        "SQLAlchemy and Go, an HAProxy configuration for the application's host, and the CA certificate.\n"
+        "None holds a password.",
         options=(
             Option("--user", metavar="NAME", help="the account (default: the first declared, or root)"),
             Option("--database", metavar="NAME", help="the database (default: the one in its grants)"),
@@ -171,7 +172,7 @@ COMMANDS = (
             Option("--ca-file", metavar="PATH", help="where the application keeps the CA (default: ca.pem)"),
             Option(
                 "--format",
-                type=click.Choice(("mariadb", "jdbc", "sqlalchemy", "go", "haproxy", "ca")),
+                type=click.Choice(("url", "mariadb", "jdbc", "sqlalchemy", "go", "haproxy", "ca")),
                 help="print only this, ready to save",
             ),
         ),

@@ -100,7 +100,8 @@ def test_a_driver_verifies_the_writer_and_tries_every_endpoint(
 
 def test_the_overview_has_every_format_and_no_password(site: Site) -> None:
     printed = site.run("connect", "--user", "root", "--reader")
-    assert re.findall(r"(?m)^### (\w+)", printed) == ["mariadb", "jdbc", "sqlalchemy", "go", "haproxy", "ca"]
+    formats = re.findall(r"(?m)^### (\w+)", printed)
+    assert formats == ["url", "mariadb", "jdbc", "sqlalchemy", "go", "haproxy", "ca"]
     assert f"sequential://{ADDRESS}:6447," in printed
     assert site.outputs["databaseRootPassword"] not in printed
 

@@ -3,10 +3,17 @@
 import json
 import re
 from collections.abc import Callable, Mapping
+from urllib.parse import quote
 
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.operations.connect.details import Details
 from galera_swarm.cli.operations.errors import OperationError
+
+
+def url(details: Details) -> str:
+    """Return a URL of the first endpoint. Drivers have no common syntax for further ones, or for TLS."""
+    host, port = details.endpoints[0]
+    return f"mysql://{quote(details.user, safe='')}@{host}:{port}/{quote(details.database, safe='')}"
 
 
 def mariadb(details: Details) -> str:
@@ -166,6 +173,7 @@ def haproxy(outputs: Outputs) -> str:
 
 #: Each driver's format, and how to use it.
 DRIVERS: Mapping[str, tuple[Callable[[Details], str], str]] = {
+    "url": (url, "the first address only; set the password and TLS in the driver"),
     "mariadb": (mariadb, "save as client.cnf; mariadb --defaults-extra-file=client.cnf --password"),
     "jdbc": (jdbc, "MariaDB Connector/J 3; pass the password as a property"),
     "sqlalchemy": (sqlalchemy, "SQLAlchemy 2 with PyMySQL"),

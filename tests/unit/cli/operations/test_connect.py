@@ -7,7 +7,7 @@ import pytest
 
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.operations.connect.details import Details, declared_users
-from galera_swarm.cli.operations.connect.formats import go, jdbc, mariadb, sqlalchemy
+from galera_swarm.cli.operations.connect.formats import go, jdbc, mariadb, sqlalchemy, url
 from galera_swarm.cli.operations.connect.show import Request, show
 from galera_swarm.cli.operations.errors import OperationError
 
@@ -24,7 +24,7 @@ def stack(balancer: dict[str, Any] | None = None, **database: Any) -> Outputs:
 
 
 @pytest.mark.parametrize(
-    ("outputs", "options", "url", "note"),
+    ("outputs", "options", "expected", "note"),
     [
         (stack(), {}, "10.0.0.1:3306,10.0.0.2:3306/shop?user=app&connectTimeout=3000", "not encrypted"),
         (
@@ -43,12 +43,22 @@ def stack(balancer: dict[str, Any] | None = None, **database: Any) -> Outputs:
     ],
 )
 def test_settings_follow_the_stack(
-    outputs: Outputs, options: dict[str, Any], url: str, note: str, capsys: pytest.CaptureFixture[str]
+    outputs: Outputs, options: dict[str, Any], expected: str, note: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     show(outputs, {"app": "shop"}, Request(format="jdbc", **options))
     printed = capsys.readouterr()
-    assert printed.out == f"jdbc:mariadb:sequential://{url}\n"
+    assert printed.out == f"jdbc:mariadb:sequential://{expected}\n"
     assert note in printed.err
+
+
+def test_the_plain_url_names_the_virtual_ip(capsys: pytest.CaptureFixture[str]) -> None:
+    show(stack({**BALANCERS, "virtualIp": "10.0.0.9"}), {"app": "shop"}, Request(format="url"))
+    assert capsys.readouterr().out == "mysql://app@10.0.0.9:6446/shop\n"
+
+
+def test_the_plain_url_escapes_names() -> None:
+    details = Details(endpoints=[("10.0.0.1", 3306)], user="a@b:c", database="d/e?ü")
+    assert url(details) == "mysql://a%40b%3Ac@10.0.0.1:3306/d%2Fe%3F%C3%BC"
 
 
 @pytest.mark.parametrize(
