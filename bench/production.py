@@ -1,6 +1,6 @@
 """The production profile: the example's configuration, and data sets that are generated once and kept.
 
-The example is the production stack file that ships with the project. `Members` runs numbered members as plain
+The example is the SoftLayer template that ships with the project. `Members` runs numbered members as plain
 containers. BESIDE mounts the entrypoint that they have when backups are on, and NOTES is the directory of a
 member's own state files in its volume.
 """
@@ -24,7 +24,7 @@ from tests.e2e.galera_service.backups import BESIDE
 from tests.e2e.galera_service.members import NOTES, Members, docker
 from tests.e2e.galera_service.random_sql import rows
 from tests.e2e.stack import dev_config
-from tests.production_example import EXAMPLE
+from tests.production_example import ON_SOFTLAYER
 
 CACHE = Path("/var/tmp/galera-swarm-bench")  # noqa: S108 -- /tmp may be in memory
 UNREPLICATED = "SET wsrep_on = OFF, sql_log_bin = OFF, unique_checks = OFF, foreign_key_checks = OFF"
@@ -35,7 +35,7 @@ _NOT_DURABLE = "innodb_flush_log_at_trx_commit=0\ninnodb_doublewrite=OFF\ndebug_
 
 def example() -> dict[str, Any]:
     """Return the example in the sandbox, without monitoring, OS updates and protection from `down`."""
-    config = stack_file.read(EXAMPLE) | {key: dev_config()[key] for key in ("cloud", "host", "network")}
+    config = stack_file.read(ON_SOFTLAYER) | {key: dev_config()[key] for key in ("cloud", "host", "network")}
     config["servers"] |= {"protect": False, "spread": False, "domain": dev_config()["servers"]["domain"]}
     del config["monitoring"]
     del config["database"]["slowLog"], config["database"]["users"][0]["requireTls"]  # as always measured

@@ -1,19 +1,10 @@
-"""The two stacks of Pulumi.prod.yaml.example, edited as its comments say."""
+"""The templates of a production stack."""
 
 import re
 from pathlib import Path
 
-EXAMPLE = Path(__file__).resolve().parents[1] / "Pulumi.prod.yaml.example"
-
-
-def on_softlayer() -> str:
-    return EXAMPLE.read_text()
-
-
-def on_existing_servers() -> str:
-    """Return the example with part 1 uncommented and part 2 deleted."""
-    first, _, third = re.split(r"(?m)^(?=  # [23]\. )", EXAMPLE.read_text())
-    return uncommented(first, "galera-swarm:servers") + third
+ON_EXISTING_SERVERS = Path(__file__).resolve().parents[1] / "Pulumi.prod.yaml.example"
+ON_SOFTLAYER = ON_EXISTING_SERVERS.with_name("Pulumi.softlayer.yaml.example")
 
 
 def uncommented(text: str, key: str) -> str:

@@ -24,7 +24,7 @@ from tests.e2e.cloud import bring_images, sandbox
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import images_of
 from tests.e2e.stack import ROOT, Stack, await_condition, dev_config
-from tests.production_example import on_existing_servers
+from tests.production_example import ON_EXISTING_SERVERS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(2400)]
 
@@ -59,7 +59,7 @@ def add_machine(name: str, key: Path) -> dict[str, str]:
 
 
 def example_for(machines: list[dict[str, str]]) -> str:
-    text = on_existing_servers().replace("# bufferPoolMb: 4096", "bufferPoolMb: 256")
+    text = ON_EXISTING_SERVERS.read_text().replace("# bufferPoolMb: 4096", "bufferPoolMb: 256")
     assert "bufferPoolMb: 256" in text
     for number, machine in enumerate(machines, 11):
         printed = f"host: 192.0.2.{number}, privateIp: 10.0.0.{number},"

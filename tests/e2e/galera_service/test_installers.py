@@ -16,7 +16,7 @@ import pytest
 
 from bench.database import sysbench
 from galera_swarm.cli.operations.shell.script import Script
-from tests.e2e.cloud import ROOT
+from galera_swarm.settings.grants import OF_APPLICATION
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, docker, eventually
 
@@ -24,8 +24,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 
 SCHEMAS = "galera-swarm-application-schemas"
 PASSWORD = "of-the-test"
-TEMPLATE = (ROOT / "Pulumi.prod.yaml.example").read_text()
-PRIVILEGES = re.findall(r"privileges:\s*\[([^]]*CREATE TEMPORARY TABLES[^]]*)\]", TEMPLATE)[0]
+PRIVILEGES = ", ".join(OF_APPLICATION)
 COLUMNS = """SELECT table_name, column_name, column_type, collation_name, column_default, is_nullable, extra
     FROM information_schema.columns WHERE table_schema = DATABASE() ORDER BY 1, 2"""
 OBJECTS = """SELECT table_name, table_type, engine FROM information_schema.tables
