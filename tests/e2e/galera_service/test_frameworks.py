@@ -51,9 +51,9 @@ def room(tmp_path_factory: pytest.TempPathFactory) -> Path:
     pip = [sys.executable, "-m", "pip", "-q"]
     for command in (
         ["npm", "install", "--silent", "--ignore-scripts", "--prefix=.", "mariadb@3.5.6"],
-        [*pip, "install", "--no-compile", "--target=.", "Django==5.2.7"],
+        [*pip, "install", "--no-compile", "--target=.", "Django==6.1.4"],
         # With these variables, the download needs no client library on this machine.
-        ["env", "MYSQLCLIENT_CFLAGS=-I.", "MYSQLCLIENT_LDFLAGS=-L.", *pip, "download", "mysqlclient==2.2.7"],
+        ["env", "MYSQLCLIENT_CFLAGS=-I.", "MYSQLCLIENT_LDFLAGS=-L.", *pip, "download", "mysqlclient==2.3.2"],
     ):
         subprocess.run(command, cwd=made, timeout=600, check=True)
     compile_it = "pip install --no-index --no-build-isolation --target=. mysqlclient-*.tar.gz"
@@ -84,7 +84,7 @@ class Site:
         return command
 
     @contextmanager
-    def running(self, *command: str) -> Iterator["subprocess.Popen[str]"]:
+    def running(self, *command: str) -> Iterator[subprocess.Popen[str]]:
         network, pipe = self.balancers.members.prefix, subprocess.PIPE
         name = f"{network}-application"
         place = [f"--name={name}", f"--network={network}", f"--volume={self.room}:/app", "--workdir=/app"]
@@ -116,7 +116,7 @@ def site(room: Path, lasting: Members, tmp_path_factory: pytest.TempPathFactory)
         yield made
 
 
-def request(application: "subprocess.Popen[str]") -> str:
+def request(application: subprocess.Popen[str]) -> str:
     """Return the session's user, with the address of its load balancer, its database and its encryption."""
     assert application.stdin
     assert application.stdout
