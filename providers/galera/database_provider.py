@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Any, ClassVar
 import pulumi
 from pulumi.dynamic import CheckFailure, CheckResult, ReadResult
 
+from galera_swarm.services.agent_common.quoting import identifier
 from providers.arguments import ResourceOf, inputs_of
 from providers.galera.errors import GaleraError
-from providers.galera.sql import any_member, execute, identifier, rows
+from providers.galera.sql import any_member, execute, rows
 from providers.ssh import SshError, SshInputs
 from providers.stateless import RepeatedProvider, gone, holds_unknown, without_provider
 

@@ -7,9 +7,10 @@ again in one statement, with its stored text and settings, as mariadb-dump would
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
+from galera_swarm.services.agent_common.quoting import identifier
 from providers.galera.accounts import is_mariadb
 from providers.galera.errors import GaleraError
-from providers.galera.sql import identifier, rows
+from providers.galera.sql import rows
 
 if TYPE_CHECKING:
     from providers.galera.sql import SqlConnection

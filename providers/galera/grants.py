@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from providers.galera.sql import identifier
+from galera_swarm.services.agent_common.quoting import identifier
 
 #: Privileges by the object that they apply to, in MariaDB's notation ("`app`.*").
 Grants = Mapping[str, frozenset[str]]

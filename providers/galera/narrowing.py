@@ -3,9 +3,10 @@
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from galera_swarm.services.agent_common.quoting import identifier
 from providers.galera.errors import GaleraError
 from providers.galera.grants import ALL, Grants, as_declared, beyond, scopes_of
-from providers.galera.sql import identifier, rows
+from providers.galera.sql import rows
 
 if TYPE_CHECKING:
     from providers.galera.sql import SqlConnection

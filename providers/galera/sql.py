@@ -230,11 +230,6 @@ def values(connection: SqlConnection, statement: str) -> dict[str, str]:
     return {str(row[0]): str(row[1]) for row in rows(connection, statement)}
 
 
-def identifier(name: str) -> str:
-    """Return a name quoted for SQL."""
-    return "`" + name.replace("`", "``") + "`"
-
-
 def _translated(exc: Exception, server: str, port: int, user: str) -> GaleraError:
     code = exc.args[0] if exc.args and isinstance(exc.args[0], int) else 0
     if code == ACCESS_DENIED:

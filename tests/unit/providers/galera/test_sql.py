@@ -10,8 +10,9 @@ import pytest
 from pymysql._auth import scramble_native_password
 from pymysql.constants import CLIENT
 
+from galera_swarm.services.agent_common.quoting import identifier
 from providers.galera import GaleraError, sql
-from providers.galera.sql import NoSqlError, SqlBusyError, SqlDeniedError, any_member, execute, identifier
+from providers.galera.sql import NoSqlError, SqlBusyError, SqlDeniedError, any_member, execute
 from providers.ssh import Completed, ConnectionLostError, Session, Target, UnreachableError
 
 
