@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 ON_EXISTING_SERVERS = Path(__file__).resolve().parents[1] / "Pulumi.prod.yaml.example"
-ON_SOFTLAYER = ON_EXISTING_SERVERS.with_name("Pulumi.softlayer.yaml.example")
+ON_SOFTLAYER = ON_EXISTING_SERVERS.parent / "examples" / "softlayer.yaml"
 
 
 def uncommented(text: str, key: str) -> str:

@@ -55,7 +55,7 @@ jobs:
         if: matrix.part == 'production'
         run: |
           export STACK=prod
-          sed 's,https://api.softlayer.com,http://127.0.0.1:18080,' Pulumi.softlayer.yaml.example >Pulumi.prod.yaml
+          sed 's,https://api.softlayer.com,http://127.0.0.1:18080,' examples/softlayer.yaml >Pulumi.prod.yaml
           tools/cli config set cloud.username sandbox
           echo sandbox-key | tools/cli config set cloud.apiKey --secret
           tools/cli config set 'host.registryMirrors[0]' http://10.141.0.2:5000

@@ -27,7 +27,6 @@ CARRIED = MODULES | frozenset(
         "Pulumi.dev-full.yaml",
         "Pulumi.dev.yaml",
         "Pulumi.prod.yaml.example",
-        "Pulumi.softlayer.yaml.example",
         "Pulumi.yaml",
         "README.md",
         "__main__.py",

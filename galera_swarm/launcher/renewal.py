@@ -19,15 +19,7 @@ from galera_swarm.launcher.record import Record, digest, digest_in, replace, wri
 #: Where the new version of a file is saved if the user has edited the old one.
 BESIDE = f"{DIRECTORY}/new"
 #: The program does not need these files, so an update does not restore them if they were deleted.
-_OPTIONAL = (
-    "docs/",
-    "Pulumi.dev",
-    "Pulumi.prod",
-    "Pulumi.softlayer",
-    "README.md",
-    "CHANGELOG.md",
-    "CONTRIBUTING.md",
-)
+_OPTIONAL = ("docs/", "Pulumi.dev", "Pulumi.prod", "README.md", "CHANGELOG.md", "CONTRIBUTING.md")
 
 
 class Fate(enum.Enum):

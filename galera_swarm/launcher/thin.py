@@ -17,7 +17,7 @@ from galera_swarm.launcher.record import Record, replace
 
 _TEMPLATE = Path(__file__).resolve().parent / "template"
 #: The program's files that a thin project has too, and that an update renews.
-SHARED = ("Pulumi.yaml", "Pulumi.prod.yaml.example", "Pulumi.softlayer.yaml.example", "__main__.py")
+SHARED = ("Pulumi.yaml", "Pulumi.prod.yaml.example", "__main__.py")
 _STACK_FILE = re.compile(r"Pulumi\.[^/]+\.ya?ml")
 
 

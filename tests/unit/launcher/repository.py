@@ -10,7 +10,6 @@ FILES = {
     "Makefile": "up:\n",
     "Pulumi.dev.yaml": "config: {}\n",
     "Pulumi.prod.yaml.example": "config: {}\n",
-    "Pulumi.softlayer.yaml.example": "config: {}\n",
     "Pulumi.yaml": "name: galera-swarm\ntemplate:\n  description: a database\n\n  quickstart: up\nmain: .\n",
     "__main__.py": "deploy()\n",
     "components/old.py": "old = 1\n",

@@ -1,6 +1,5 @@
 """Thin projects: the pin, `update` and `convert`, on a small repository whose versions the tests write."""
 
-import dataclasses
 import json
 import shutil
 import zipfile
@@ -98,20 +97,6 @@ def test_update_keeps_the_users_files_and_packages(project: Path, installed: Pat
     assert (project / renewal.BESIDE / "__main__.py").read_text() == "new\n"
     expected = f"requests==2.0\r\n./.galera-swarm/{wheel_of(project).name}  # ours\r\nboto3\r\n"
     assert pin.requirements(project) == expected
-
-
-def test_update_adds_a_new_template_and_leaves_out_a_deleted_one(project: Path) -> None:
-    template = "Pulumi.softlayer.yaml.example"
-    (project / template).unlink()
-    update(project, "2.0.0")
-    assert not (project / template).exists()
-
-    known = record.read(project)
-    assert known is not None
-    earlier = {path: digests for path, digests in known.files.items() if path != template}
-    record.write(project, dataclasses.replace(known, files=earlier))
-    update(project, "3.0.0")
-    assert (project / template).read_text() == FILES[template]
 
 
 def test_an_older_package_does_not_replace_a_newer_pin(project: Path) -> None:

@@ -267,7 +267,7 @@ def test_an_api_key_that_cannot_be_left_out_is_refused(key: str) -> None:
         without_api_key(f"config:\n  galera-swarm:cloud:\n    {key}\n")
 
 
-@pytest.mark.parametrize("name", ["Pulumi.dev.yaml", "Pulumi.softlayer.yaml.example"])
+@pytest.mark.parametrize("name", ["Pulumi.dev.yaml", "examples/softlayer.yaml"])
 def test_a_stack_file_without_an_encrypted_api_key_is_copied_whole(name: str) -> None:
     text = (ROOT / name).read_text()
     assert without_api_key(text) == text
