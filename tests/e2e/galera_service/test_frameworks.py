@@ -149,6 +149,13 @@ def test_a_silent_and_a_closed_address_are_passed_over(site: Site, framework: st
         assert request(application) == f"shop@{second} shop TLS"
 
 
+def test_node_survives_a_load_balancer_that_dies_during_the_tls_handshake(site: Site) -> None:
+    first, second, _ = site.addresses
+    node, program = site.configure("Node", ["127.0.0.1", first, second]).split()
+    with site.running("env", f"UPSTREAM={first}", node, "--import=./fake_dying_balancer.mjs", program) as app:
+        assert request(app) == f"shop@{first} shop TLS"
+
+
 @each_framework
 @pytest.mark.parametrize("wrong", ["authority", "address"])
 def test_a_certificate_that_does_not_fit_is_refused(
