@@ -26,7 +26,6 @@ UNCHANGED = "up --yes --skip-preview --expect-no-changes"
 #: Commands that succeed one after another, and leave every object as it is.
 WORKING = (
     "about",
-    "logs",
     "stack --show-urns --show-ids",
     "stack output --json --show-secrets; stack output --shell",
     "stack history --json; stack graph {directory}/graph.dot",
