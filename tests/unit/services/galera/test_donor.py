@@ -71,7 +71,7 @@ mkdir "$run_dir/bin"
 cat >"$run_dir/bin/wsrep_sst_any" <<'END'
 #!/bin/bash
 trap 'echo cleaned >"$run_dir/cleaned"' EXIT
-set -e
+set -eo pipefail # The second stage may end normally before its signal arrives.
 sleep 30 | (: >"$run_dir/stream" && exec cat >/dev/null)
 END
 chmod 755 "$run_dir/bin/wsrep_sst_any"
