@@ -98,7 +98,7 @@ class Followers:
             is_placed = report.server not in ("", str(not_on))
             if report.state == state and is_placed and containing in " ".join(report.problems):
                 return report
-            assert time.monotonic() < deadline, f"not {state} {containing}: {report}"
+            assert time.monotonic() < deadline, f"{report.problems}: not {state} {containing}: {report}"
             time.sleep(0.7)
 
     def run(self, *arguments: str) -> tuple[int, str]:
