@@ -44,18 +44,11 @@ def require_continuity(source: Server, applied: Position, known: LogFile | None)
     id, its name, and when it was begun.
     """
     newest = newest_log(source)
-    if newest is None:
-        _require_cluster_position(source, applied)
-        return None
-    is_same_server = known is not None and known[0] == newest[0]
-    if not _includes(end := current_position(source), applied) and (is_same_server or known is None):
-        raise _went_back(source, end, applied)
-    for name in reversed(_files(source)) if is_same_server and newest != known else ():
-        begun, is_after_start = _beginning(source, name)
-        if [newest[0], name, begun] == known:
-            break
-        if is_after_start and not _includes(start := _start_of(source, name), applied):
-            raise _went_back(source, start, applied)
+    found = _earlier_position(source, applied, known, newest) if newest else _cluster_behind(source, applied)
+    # Last, or a reset during these reads would pass for another kind of loss, or its file become `known`.
+    require_same_log(source, known)
+    if found:
+        raise _went_back(source, found, applied)
     return newest
 
 
@@ -70,15 +63,30 @@ def require_same_log(source: Server, known: LogFile | None) -> None:
         raise StopError(message)
 
 
-def _require_cluster_position(source: Server, applied: Position) -> None:
-    """Raise if a Galera source is behind what was applied.
+def _earlier_position(
+    source: Server, applied: Position, known: LogFile | None, newest: LogFile
+) -> Position | None:
+    """Return the position before `applied` to which a single server has gone back, if it has."""
+    is_same_server = known is not None and known[0] == newest[0]
+    if not _includes(end := current_position(source), applied) and (is_same_server or known is None):
+        return end
+    for name in reversed(_files(source)) if is_same_server and newest != known else ():
+        begun, is_after_start = _beginning(source, name)
+        if [newest[0], name, begun] == known:
+            break
+        if is_after_start and not _includes(start := _start_of(source, name), applied):
+            return start
+    return None
+
+
+def _cluster_behind(source: Server, applied: Position) -> Position | None:
+    """Return the position of a Galera source, if it is behind what was applied.
 
     A Galera cluster goes back when it is bootstrapped from a node that lagged.
     """
     domain = int(source.variables["wsrep_gtid_domain_id"])
     theirs, ours = (by_domain(position.gtids).get(domain) for position in (current_position(source), applied))
-    if theirs and ours and not has_reached(theirs, ours):
-        raise _went_back(source, Position(gtids=theirs), applied)
+    return Position(gtids=theirs) if theirs and ours and not has_reached(theirs, ours) else None
 
 
 def _includes(later: Position, earlier: Position) -> bool:

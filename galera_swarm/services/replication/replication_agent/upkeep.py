@@ -142,7 +142,6 @@ def start_replica(
 
 def resume_point(config: Config, source: Server, member: Server, state: State) -> Position:
     """Return the position to resume from. Raises StopError if the source has lost applied transactions."""
-    require_same_log(source, state.stored.get("log"))
     if source.is_mysql:  # the exact position is looked up in its log
         require_continuity(source, state.position, state.stored.get("log"))
     position = _exact_position(config, source, member, state)
