@@ -229,8 +229,12 @@ def test_a_time_is_the_sources_and_one_member_may_have_another_server_id(
         assert orders(data) == len(source.orders) + 1
 
 
-def test_the_archive_survives_a_crash_after_the_cutover(agents: Agents) -> None:
+def test_the_archive_survives_a_crash_after_the_cutover(backed_up: Members, agents: Agents) -> None:
+    """The member that bootstraps has a new server_id by then, and must not count its GTIDs apart."""
     survives_a_crash(agents)
+    for n in (1, 2, 3):
+        assert (position(backed_up, n)[1].server, backed_up.sql(n, "SELECT @@server_id")) == (1, ((44,),))
+    assert "apart" not in agents.noted()
 
 
 def test_a_stack_with_other_ids_restores_a_moment_before_the_cutover_and_stays_writable(

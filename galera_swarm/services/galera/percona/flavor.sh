@@ -44,6 +44,7 @@ cluster_options() { printf '%s\n' pxc_encrypt_cluster_traffic=OFF pxc_maint_tran
 transfer_options() { printf '%s\n' wsrep_sst_method=xtrabackup-v2; }
 transfer_script_options() { printf '%s\n' sst-syslog=-1; }
 
+server_id_option() { :; } # Its GTIDs have no server id.
 init_file_option() { :; } # Dumps that lock get no exception from wsrep_sync_wait.
 
 monitor_options() { :; } # This client uses TLS on a socket only on request.

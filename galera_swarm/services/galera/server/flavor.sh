@@ -69,6 +69,35 @@ performance_schema_options() {
         _max_{file_handles,table_handles,table_lock_stat,index_stat,metadata_locks}=0
 }
 
+# Prints the value that the option files give a server option. NAME has underscores.
+configured() { # NAME
+    my_print_defaults --defaults-file="$run_dir/my.cnf" --mysqld 2>/dev/null | sed -nE "s/^--(loose[-_])?${1//_/[-_]}=//p" | tail -n 1
+}
+
+# Prints the server id in the cluster's last GTID, as a joiner finds it: in InnoDB, or else in the binary log.
+logged_server_id() {
+    local domain
+    domain=$(configured wsrep_gtid_domain_id)
+    {
+        (cd "$data_dir" && sed -nE "s/^${domain:-0}-([0-9]+)-.*/\1/p" "$(configured log_bin).state")
+        sed -nE 's/.*Recovered position: .*,[0-9]+-([1-9][0-9]*)-.*/\1/p' "$run_dir/recovery.log"
+    } 2>/dev/null | tail -n 1
+}
+
+# Prints the option with which a bootstrap continues the cluster's GTIDs after server_id has changed.
+# Otherwise this member would count under the new id, and those that join by IST under the old one. The backup
+# agents cannot align such members. Restored data (seqno 0) reaches all others by SST, so it takes the new id.
+# Replication needs the configured id, so this appends its restoration to the statements of init_file_option.
+# MariaDB refuses that change while wsrep_gtid_mode is on.
+server_id_option() {
+    local wanted logged
+    [[ $action == bootstrap && $seqno != 0 ]] || return 0
+    wanted=$(configured server_id) logged=$(logged_server_id)
+    [[ $wanted =~ ^[0-9]+$ && -n $logged && $logged != "$wanted" ]] || return 0
+    printf 'SET %s;\n' '@mode = @@wsrep_gtid_mode' 'GLOBAL wsrep_gtid_mode = OFF' "GLOBAL server_id = $wanted" \
+        'GLOBAL wsrep_gtid_mode = @mode' >>"$run_dir/init.sql" && printf -- --server-id=%s "$logged"
+}
+
 # Prints the option for the statements that the server runs before it accepts clients.
 # The first lets dumps and our monitors read without waiting for other members' commits.
 # A dump would wait for the appliers that its own locks block, and a monitor must report a stalled member.

@@ -250,7 +250,7 @@ start_server() { # ADDRESS START_POSITION OPTION...
     fi
     [[ $2 == - ]] || options+=("--wsrep-start-position=$2")
     # shellcheck disable=SC2207 # Each function prints one word or none.
-    options+=($(scheduler_option) $(read_only_option) $(init_file_option))
+    options+=($(scheduler_option) $(read_only_option) $(init_file_option) $(server_id_option))
     while read -r file; do
         copy_tls_file "$file" # It may have been renewed while the member was parked.
     done < <(tls_files)

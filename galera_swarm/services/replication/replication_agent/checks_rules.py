@@ -195,7 +195,7 @@ def _topology(source: Source) -> Iterator[Finding]:
 def _identities(source: Source, cluster: Cluster) -> Iterator[Finding]:
     """Yield the server IDs and GTID domains that clash between the source and the cluster."""
     theirs, ours = source.variables, cluster.variables
-    # A Galera node keeps logging under its former server id until it bootstraps the cluster.
+    # A Galera node may keep logging under its former server id.
     last = by_domain(theirs.get("gtid_binlog_pos", "")) if theirs.get("wsrep_gtid_mode") == "ON" else {}
     logged_as = [
         gtid.split("-")[1] for domain, gtid in last.items() if str(domain) == theirs["wsrep_gtid_domain_id"]

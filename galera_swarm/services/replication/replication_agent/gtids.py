@@ -52,7 +52,7 @@ def as_logged_by_member(
       are added, unless the source still replicates (`is_replicating`), and so has new transactions in them.
     - When the source moved to another domain, each member left the old one at another GTID. `former` has
       these GTIDs, and one of them is replaced with the reached member's.
-    - After a change of server_id, a member keeps logging under the old id until it bootstraps the cluster.
+    - After a change of server_id, a member may keep logging under the old id.
       So the GTID in `domain`, that of the source's own writes, gets the id that the reached member logged.
 
     last, state: the reached member's gtid_binlog_pos and gtid_binlog_state.

@@ -12,7 +12,7 @@ from galera_swarm.settings.model import StackConfig
 from tests.e2e.docker_keys import REACHING
 from tests.member_scripts import program_dir
 from tests.unit.services.galera.shell import Shell
-from tests.unit.services.galera.tables import SERVICE
+from tests.unit.services.galera.tables import SERVICE, UUID_A
 
 ROUTES = """Iface Destination Gateway Flags RefCnt Use Metric Mask MTU Window IRTT
 eth1 00000000 010012AC 0003 0 0 0 00000000 0 0 0
@@ -156,6 +156,34 @@ def test_logs_outside_the_volume_are_kept_in_it(shell: Shell, option: str, there
     if is_kept:
         (directory / "log").touch()
         assert list(shell.keep.rglob("log"))
+
+
+@pytest.mark.parametrize(
+    ("start", "recovered", "logged", "kept"),
+    [
+        pytest.param("action=bootstrap", "7-1-9", "", "1", id="from InnoDB"),
+        pytest.param("action=bootstrap", "0-0-0", "7-3-2 7-1-9 70-71-5", "1", id="InnoDB has none"),
+        pytest.param("action=bootstrap", "", "0-71-384 7-1-9", "1", id="after a clean stop"),
+        pytest.param("action=bootstrap", "7-44-9", "7-1-2", "", id="unchanged, with an outdated log"),
+        pytest.param("action=bootstrap", "", "", "", id="no GTID"),
+        pytest.param("action=bootstrap seqno=0", "7-1-9", "7-1-9", "", id="restored"),
+        pytest.param("action=join", "7-1-9", "7-1-9", "", id="joiner"),
+    ],
+)
+def test_a_bootstrap_keeps_the_server_id_of_the_clusters_gtids(
+    shell: Shell, start: str, recovered: str, logged: str, kept: str
+) -> None:
+    options = "--server_id=1 --log_bin=log --wsrep_gtid_domain_id=7 --server-id=44"
+    shell.peers.program("my_print_defaults", f"printf '%s\\n' {options}")
+    shell.peers.program("mariadbd", 'printf "%s\\n" "$@" >"$run_dir/arguments"')
+    if recovered:
+        (shell.run_dir / "recovery.log").write_text(f"WSREP: Recovered position: {UUID_A}:42,{recovered}\n")
+    if logged:
+        (shell.data / "log.state").write_text("".join(f"{gtid}\n" for gtid in logged.split()))
+    shell.run(f'node_address=10.0.0.1 view_floor=-1 seqno=42 {start}; start_server "" - && wait')
+    arguments = (shell.run_dir / "arguments").read_text().split()
+    assert [word for word in arguments if "server-id" in word] == [f"--server-id={kept}"] * bool(kept)
+    assert ("SET GLOBAL server_id = 44;" in (shell.run_dir / "init.sql").read_text()) == bool(kept)
 
 
 def test_the_joiner_listens_on_ipv4(shell: Shell) -> None:

@@ -43,7 +43,7 @@ def test_a_server_starts_with_files_written_while_its_member_waited(shell: Shell
     shell.peers.program("mariadbd", 'cat "$run_dir"/tls/*.pem >"$run_dir/shown"')
     change = "printf two | tee $tls_dir/{clients,members,members-authority}.pem >/dev/null"
     script = f"await_certificates; {change if renewed else 'rm $tls_dir/*'}"
-    start = 'node_address=10.0.0.1 view_floor=-1; start_server "" - --wsrep-new-cluster && wait'
+    start = 'node_address=10.0.0.1 view_floor=-1 action=birth; start_server "" - --wsrep-new-cluster && wait'
     more = {"GALERA_TLS_CLIENTS": "optional", "GALERA_TLS_MEMBERS": "required", "tls_dir": str(laid)}
     assert shell.run(f"{script}; {start}", **more) == ""
     assert (shell.run_dir / "shown").read_text() == ("two" if renewed else "one") * len(names)

@@ -10,8 +10,8 @@ FLAVORS = pytest.mark.parametrize(
 # A fake server, which records the volume's content at its start.
 SERVER = "ls -A '{data}' >'{run}/found'"
 START = 'node_address=10.0.0.1 view_floor=-1; {start} && wait; printf "%s " "$?" "${{server_pid:-none}}"'
-JOIN = "start_server 10.0.0.2 - --wsrep-sst-donor=galera-2,"
-BOOTSTRAP = 'start_server "" - --wsrep-new-cluster'
+JOIN = "action=join; start_server 10.0.0.2 - --wsrep-sst-donor=galera-2,"
+BOOTSTRAP = 'action=bootstrap seqno=42; start_server "" - --wsrep-new-cluster'
 LEFT = {".sst", "sst-xb-tmpdir"}
 
 
