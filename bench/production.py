@@ -1,8 +1,7 @@
 """The production profile: the example's configuration, and data sets that are generated once and kept.
 
 The example is the SoftLayer template that ships with the project. `Members` runs numbered members as plain
-containers. BESIDE mounts the entrypoint that they have when backups are on, and NOTES is the directory of a
-member's own state files in its volume.
+containers. NOTES is the directory of a member's own state files in its volume.
 """
 
 import shutil
@@ -20,7 +19,6 @@ from galera_swarm.settings import sizing, stack_file
 from galera_swarm.settings.model import StackConfig
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
-from tests.e2e.galera_service.backups import BESIDE
 from tests.e2e.galera_service.members import NOTES, Members, docker
 from tests.e2e.galera_service.random_sql import rows
 from tests.e2e.stack import dev_config
@@ -100,7 +98,7 @@ def plain_members(options: str = "") -> Iterator[Members]:
     CACHE.mkdir(mode=0o700, exist_ok=True)
     with (
         tempfile.TemporaryDirectory(dir=CACHE) as room,
-        closing(Members(Path(room), image=image, entrypoint="/opt/beside", mounts=[BESIDE])) as members,
+        closing(Members(Path(room), image=image)) as members,
     ):
         (members.scratch / "user.cnf").write_text(f"[mysqld]\n{options}{config.backup.server_options('')}")
         yield members
@@ -114,7 +112,7 @@ def seeded(data: Data, *numbers: int) -> Iterator[Members]:
         authority = Authority(members.scratch / "secrets")
         authority.lay("members.pem")
         authority.put("members-authority.pem", authority.certificate)
-        members.mounts = [BESIDE, f"{authority.directory}:/etc/galera-swarm/tls:ro"]
+        members.mounts = [f"{authority.directory}:/etc/galera-swarm/tls:ro"]
         members.settings = ["GALERA_TLS_MEMBERS=required", *map("=".join, sizes.items())]
         for n in numbers:
             _copy(data.directory(), _volume(members, n))

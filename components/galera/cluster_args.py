@@ -17,6 +17,7 @@ class ClusterArgs:
 
     name: the prefix of member, service and volume names.
     image: the flavor's official image, such as MariaDB 10.6 or newer.
+    python_image: has the Python for the members' supervisor.
     managers: SSH to the swarm's managers, tried in this order.
     my_cnf: the user's options, already checked against those that the product owns.
     options: extra environment variables for the members' scripts.
@@ -31,6 +32,7 @@ class ClusterArgs:
 
     name: str
     image: pulumi.Input[str]
+    python_image: pulumi.Input[str]
     managers: Sequence[SshInputs]
     network_id: pulumi.Input[str]
     search_domains: Sequence[str] = ()

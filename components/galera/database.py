@@ -71,6 +71,7 @@ def _cluster(infra: Infrastructure) -> ClusterArgs:
     return ClusterArgs(
         name=database.cluster_name,
         image=infra.pinned("database", database.effective_image),
+        python_image=infra.pinned("backup-agent", settings.backup.agent_image),
         flavor=database.flavor,
         managers=infra.managers,
         network_id=infra.network.network_id,

@@ -25,6 +25,7 @@ from components.galera.member_files import (
 )
 from components.galera.ordered import cluster_size, member_ports
 from components.galera.places import MemberService, Place, places_of
+from components.galera.python_volume import PYTHON_VOLUME, install_python
 from components.galera.tls import MemberTls
 from components.galera.trial import tried
 from components.galera.turns import batch_ranges
@@ -131,7 +132,8 @@ class HomogeneousGalera(pulumi.ComponentResource):
         )
         hosts, tls = [place.host for place in self._places], args.cluster.tls
         certificates = self._with_etcd_certificate(tls).write_to(hosts, self) if tls else []
-        self._add_members([*self._steady_engines([root, validated]), *certificates])
+        python = install_python(args.cluster.python_image, hosts, self)
+        self._add_members([*self._steady_engines([root, validated]), *certificates, *python])
         last = self.synced[-1]
         self.size, self.state, self.version = cluster_size(self.synced), last.state, last.version
         self.endpoints = pulumi.Output.all(*[place.host.private_ip for place in self._places]).apply(
@@ -252,7 +254,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
             aliases=[f"{args.cluster.name}-members"],
             files=self._files,
             ports=member_ports(of.port, publish_health=args.cluster.publish_health),
-            volumes=[*data, *(tls.volumes if tls else [])],
+            volumes=[*data, PYTHON_VOLUME, *(tls.volumes if tls else [])],
             labels={"galera-swarm.cluster": args.cluster.name},
             health=_ONCE_SYNCED,
             memory_mb=args.cluster.memory_mb,

@@ -7,7 +7,7 @@ from pathlib import Path
 import pulumi
 
 from components.galera.cluster_args import ClusterArgs
-from components.galera.script_bundle import bundle
+from components.galera.script_bundle import bundle, pymysql_texts
 from components.galera.script_comments import without_comments
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from galera_swarm.settings.flavors import Name
@@ -18,17 +18,17 @@ INSIDE = "/opt/galera-swarm"
 PROGRAM = f"{INSIDE}.sh"
 #: Only a last resort: a member itself kills a shutdown that makes no progress.
 STOP_GRACE = "6h"
-#: Lets the script that ends sessions for memory run before busy sessions do. The server, which does not run
-#: as root, does not have it.
+#: Lets the supervisor, and the script that ends sessions for memory, run before busy sessions do. The server,
+#: which does not run as root, does not have it.
 CAPABILITIES = ("CAP_SYS_NICE",)
 #: Directories with a flavor's own scripts, which override MariaDB's.
 _FLAVOR_DIRECTORIES: Mapping[Name, tuple[str, ...]] = {"mariadb": (), "percona-xtradb-cluster": ("percona",)}
 _SCRIPTS = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "galera"
 #: The folders that group the scripts by job. A container has all scripts directly in INSIDE, where commands
 #: find them in members of every release.
-_FOLDERS = ("bootstrap", "election", "events", "peers", "routing", "server", "supervision", "transfer")
-#: The entrypoint of members that have backups.
-_BACKUP_ENTRYPOINT = _SCRIPTS.parent / "backup" / "member" / "beside"
+_FOLDERS = ("bootstrap", "election", "events", "peers", "server", "supervision", "transfer")
+#: The supervisor, and the agents' modules that it imports.
+_SUPERVISOR = ("supervisor/*.py", "supervisor/*.sql", "agent_common/login.py", "agent_common/waiting.py")
 #: The script that validates a configuration. It is not shipped to members, so even a change of its code
 #: restarts none.
 TRIAL = "trial"
@@ -73,17 +73,12 @@ def member_files(
     given = cluster.root_password
     root = password("root") if given is None else pulumi.Output.secret(given)
     salt = password("file-salt")
-    texts, start = script_texts(cluster.flavor, instead), "entrypoint"
+    texts = script_texts(cluster.flavor, instead) | supervisor_texts()
     del texts[TRIAL]
-    if cluster.backed_up:
-        texts, start = (
-            {**texts, _BACKUP_ENTRYPOINT.name: _shipped(_BACKUP_ENTRYPOINT)},
-            _BACKUP_ENTRYPOINT.name,
-        )
     files = [
         SwarmFile(
             f"{name}-scripts",
-            SwarmFileArgs(path=PROGRAM, content=bundle(texts, into=INSIDE, start=start), mode=0o555),
+            SwarmFileArgs(path=PROGRAM, content=bundle(texts, into=INSIDE, start="entrypoint"), mode=0o555),
             child,
         )
     ]
@@ -118,6 +113,13 @@ def script_texts(flavor: Name, instead: Sequence[str] = ()) -> dict[str, str]:
         if script.is_file() and script.suffix != ".md"
     }
     return {script: _shipped(path) for script, path in scripts.items()}
+
+
+def supervisor_texts() -> dict[str, str]:
+    """Return the supervisor's files by their paths in a container, without comments, and PyMySQL's."""
+    paths = [path for pattern in _SUPERVISOR for path in _SCRIPTS.parent.glob(pattern)]
+    own = {path.relative_to(_SCRIPTS.parents[2]).as_posix(): path.read_text("utf-8") for path in paths}
+    return {name: without_comments(name, text) for name, text in (own | pymysql_texts()).items()}
 
 
 def _shipped(script: Path) -> str:

@@ -14,6 +14,7 @@ from components.dead_peers import MEMBER_SYSCTLS
 from components.galera.cluster_args import ClusterArgs
 from components.galera.datacenters import segment_variable
 from components.galera.member_files import CAPABILITIES, PROGRAM, STOP_GRACE, container_user, member_files
+from components.galera.python_volume import PYTHON_VOLUME, install_python
 from components.galera.trial import tried
 from components.galera.turns import Turns
 from components.host import EngineSettings
@@ -32,7 +33,7 @@ from providers.galera import (
     SyncedMemberArgs,
 )
 
-#: The port on which a member reports whether it can serve clients (services/galera/routing/lb-health).
+#: The port on which a member reports whether it can serve clients (services/supervisor/routes.py).
 HEALTH_PORT = 9200
 
 
@@ -101,7 +102,12 @@ class Galera(pulumi.ComponentResource):
             ahead = turns.ahead(index, self.synced)
             engine = self._engine(index, [root, validated, ahead])
             tls_files = tls.write_to([args.hosts[index]], self) if tls else []
-            service = self._service(index, [ahead, turns.just_before(index, service_ids), engine, *tls_files])
+            needed = [
+                engine,
+                *tls_files,
+                *install_python(args.cluster.python_image, [args.hosts[index]], self),
+            ]
+            service = self._service(index, [ahead, turns.just_before(index, service_ids), *needed])
             service_ids[index] = service.service_id
             self.services[self._member(index)] = service
             if index == 0:
@@ -161,6 +167,7 @@ class Galera(pulumi.ComponentResource):
                 ports=member_ports(args.port, publish_health=args.cluster.publish_health),
                 volumes=[
                     Volume(name=volume_name(args.cluster.name), target="/var/lib/mysql"),
+                    PYTHON_VOLUME,
                     *(tls.volumes if tls else []),
                 ],
                 labels={"galera-swarm.cluster": args.cluster.name, "galera-swarm.member": member},

@@ -4,11 +4,12 @@ Each Docker config is two Pulumi resources, and each resource slows every run. U
 would be two fifths of all resources.
 """
 
-import ast
 from collections.abc import Mapping
 from importlib.util import find_spec
 from pathlib import Path
 from shlex import quote
+
+from components.galera.script_comments import without_docstrings
 
 
 class BundleError(ValueError):
@@ -46,26 +47,22 @@ def with_shared_code(texts: Mapping[str, str]) -> dict[str, str]:
     return {**texts, **{path.relative_to(code).as_posix(): path.read_text("utf-8") for path in paths}}
 
 
-def without_docstrings(source: str) -> str:
-    """Return formatted Python source with its docstrings emptied. Line numbers stay, for tracebacks."""
-    lines = source.split("\n")
-    for node in ast.walk(ast.parse(source)):
-        if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef) and ast.get_docstring(node):
-            first, last = node.body[0].lineno, node.body[0].end_lineno or 0
-            lines[first - 1 : last] = [" " * node.body[0].col_offset + '""', *[""] * (last - first)]
-    return "\n".join(lines)
-
-
 def python_bundle(sources: Path, *, into: str) -> str:
     """Bundle an agent's directory, started by its `do`, with PyMySQL, so that servers need no package index.
 
     The agent's docstrings are left out, because a Docker config holds at most 500 KiB.
     """
-    spec = find_spec("pymysql")
-    library = Path(spec.origin if spec and spec.origin else "").parent
     own = [sources / "do", *sources.rglob("*.py"), *sources.rglob("*.sql")]
     texts = {path.relative_to(sources).as_posix(): path.read_text("utf-8") for path in own}
     texts |= {name: without_docstrings(text) for name, text in texts.items() if name.endswith(".py")}
-    for path in library.rglob("*.py"):
-        texts[path.relative_to(library.parent).as_posix()] = path.read_text("utf-8").rstrip("\n") + "\n"
-    return bundle(with_shared_code(texts), into=into, start="do")
+    return bundle(with_shared_code(texts | pymysql_texts()), into=into, start="do")
+
+
+def pymysql_texts() -> dict[str, str]:
+    """Return the files of the installed PyMySQL by their paths."""
+    spec = find_spec("pymysql")
+    library = Path(spec.origin if spec and spec.origin else "").parent
+    return {
+        path.relative_to(library.parent).as_posix(): path.read_text("utf-8").rstrip("\n") + "\n"
+        for path in library.rglob("*.py")
+    }

@@ -1,12 +1,15 @@
 """Removes comments from the scripts that members run, so that editing a comment restarts no member.
 
 Only the script's own comments go. Quoted text and here-documents are data and stay byte for byte, including
-any awk or SQL comments in them. The tests compare what bash and perl parse before and after, for every
+any awk or SQL comments in them. The tests compare what bash and Python parse before and after, for every
 script that is shipped.
 """
 
+import ast
 import functools
+import io
 import re
+import tokenize
 
 
 class ScriptError(ValueError):
@@ -25,8 +28,10 @@ def without_comments(name: str, text: str) -> str:
     shebang = text[: text.find("\n") + 1] if text.startswith("#!") else ""
     body = text.removeprefix(shebang)
     try:
-        if re.search(r"\bperl\b", shebang):
-            return shebang + _perl(body)
+        if name.endswith(".py"):
+            return _python(text)
+        if name.endswith(".sql"):
+            return re.sub(r"(?m)^ *--( .*)?\n", "", text)
         if re.search(r"\b(ba)?sh\b", shebang) or (not shebang and name.endswith(".sh")):
             return shebang + _Bash(body).stripped()
     except ScriptError as exc:
@@ -35,25 +40,29 @@ def without_comments(name: str, text: str) -> str:
     return text
 
 
-#: Code up to a comment. A "#" starts one only after a space and outside quotes, unlike "$#list" or "s#a#b#".
-_PERL_LINE = re.compile(r"""((?:'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\\.|(?<=\S)#|[^'"#\\])*)(#.*)?""")
-#: Here-documents, POD, data sections and quote operators, in all of which a "#" can be text.
-_PERL_TEXT = re.compile(r"""<<~?["'A-Za-z_]|^=[a-z]|^__(END|DATA)__|(?<![$@%\w])q[qrx]?\s*[^\w\s,;=)]""")
+def without_docstrings(source: str) -> str:
+    """Return formatted Python source with its docstrings emptied. Line numbers stay, for tracebacks."""
+    lines = source.split("\n")
+    for node in ast.walk(ast.parse(source)):
+        if isinstance(
+            node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef
+        ) and ast.get_docstring(node):
+            first, last = node.body[0].lineno, node.body[0].end_lineno or 0
+            lines[first - 1 : last] = [" " * node.body[0].col_offset + '""', *[""] * (last - first)]
+    return "\n".join(lines)
 
 
-def _perl(text: str) -> str:
-    lines = []
-    for line in text.splitlines():
-        found = _PERL_LINE.fullmatch(line)
-        if not found or _PERL_TEXT.search(found[1]):
-            message = f"quoted text must use plain quotes and end on its own line: {line.strip()}"
-            raise ScriptError(message)
-        code = found[1].rstrip()
-        if code and found[2] and not code.endswith((";", "{", "}")):
-            message = f"a comment must follow a complete statement; write \\# in a pattern: {line.strip()}"
-            raise ScriptError(message)
-        lines += [f"{code}\n"] if code else []
-    return "".join(lines)
+def _python(text: str) -> str:
+    source = without_docstrings(text)
+    lines = source.split("\n")
+    blank = set()
+    for token in tokenize.generate_tokens(io.StringIO(source).readline):
+        row, column = token.start
+        if token.type == tokenize.COMMENT:
+            lines[row - 1] = lines[row - 1][:column].rstrip()
+        elif token.type == tokenize.NL and not lines[row - 1].strip():
+            blank.add(row)
+    return "\n".join(line for row, line in enumerate(lines, 1) if row not in blank) or "\n"
 
 
 #: The contexts that bash can be in. In the first three it reads commands, and only there comments exist.

@@ -12,6 +12,10 @@ import tempfile
 from pathlib import Path
 
 _UNUSED = ("__pycache__", "test", "site-packages", "ensurepip", "idlelib", "tkinter", "_tkinter*", "config-*")
+_USUAL_MODULES = (
+    "asyncio, concurrent.futures.thread, configparser, dataclasses, datetime, decimal, encodings.idna,"
+    " getpass, hashlib, hmac, http, json, mmap, pathlib, runpy, ssl"
+)
 _LAUNCHER = """#!/bin/sh
 home=${{0%/*}}/{name}
 exec "$home/lib/{loader}" --library-path "$home/lib" "$home/bin/python3" "$@"
@@ -31,6 +35,7 @@ def install(tools: Path) -> None:
         if old.name not in in_use:
             shutil.rmtree(old)
     home = Path(tempfile.mkdtemp(prefix="python-", dir=tools))
+    home.chmod(0o755)  # The supervisor does not run as root.
     library = home / "lib" / f"python{sys.version_info.major}.{sys.version_info.minor}"
     ignored = shutil.ignore_patterns(*_UNUSED)
     shutil.copytree(sysconfig.get_path("stdlib"), library, ignore=ignored, ignore_dangling_symlinks=True)
@@ -46,7 +51,8 @@ def install(tools: Path) -> None:
     draft = tools / ".python"
     draft.write_text(_LAUNCHER.format(name=home.name, loader=loader))
     draft.chmod(0o755)
-    subprocess.run([draft, "-S", "-B", "-c", "import hashlib, json, mmap, socket"], check=True)
+    # This also compiles them, so that a member's supervisor starts quickly.
+    subprocess.run([draft, "-S", "-c", f"import {_USUAL_MODULES}"], check=True)
     # Nothing copies the tools again after a power cut.
     subprocess.run(["sync", "-f", tools], check=True)
     draft.replace(launcher)

@@ -22,7 +22,7 @@ from providers.swarm.pinned_image import PULL_SECONDS
 PATIENCE_SECONDS, REFRESH_SECONDS = 60.0, 8.0
 
 _INSPECT = """root=$(docker info -f '{{{{.DockerRootDir}}}}') && [ -n "$root" ] || exit 1
-[ -s "$root"/volumes/{volume}/_data/restic ] || echo missing"""
+[ -s "$root"/volumes/{volume}/_data/{program} ] || echo missing"""
 
 # Replaced by a rename, so that a running restic keeps the file that it was started from.
 _COPY = (
@@ -63,13 +63,10 @@ class BackupToolsProvider(RepeatedProvider):
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Report the tools as gone if their volume lacks them, as on a new data disk."""
-        command = _INSPECT.format(volume=shlex.quote(props["volume"]))
         try:
-            with connect(Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_SECONDS) as server:
-                is_missing = server.must(command, doing="looking for the programs for backups")
+            return gone() if is_missing(props, "restic") else self.found(id_, props)
         except SshError as exc:
             return self.unseen(id_, props, exc)
-        return gone() if is_missing else self.found(id_, props)
 
 
 class BackupTools(ResourceOf[BackupToolsArgs], module="backup", name="BackupTools"):
@@ -78,14 +75,26 @@ class BackupTools(ResourceOf[BackupToolsArgs], module="backup", name="BackupTool
     PROVIDER = BackupToolsProvider
 
 
+def is_missing(props: Mapping[str, Any], program: str) -> bool:
+    """Return whether the resource's volume lacks the program. Raises SshError."""
+    command = _INSPECT.format(volume=shlex.quote(props["volume"]), program=program)
+    with connect(Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_SECONDS) as server:
+        return bool(server.must(command, doing=f"looking for {program} in its volume"))
+
+
 def copy_commands(volume: str, image: str, python_image: str) -> list[list[str]]:
     """Return the docker commands that fill the volume."""
-    run = ["docker", "run", "--rm", "--network=none", f"--volume={volume}:/tools"]
+    return [[*_run(volume), "--entrypoint=/bin/sh", image, "-c", _COPY], python_command(volume, python_image)]
+
+
+def python_command(volume: str, image: str) -> list[str]:
+    """Return the docker command that copies an image's Python into the volume."""
     script = Path(__file__).with_name("portable_python.py").read_text()
-    return [
-        [*run, "--entrypoint=/bin/sh", image, "-c", _COPY],
-        [*run, "--user=0", "--entrypoint=python3", python_image, "-c", script, "/tools"],
-    ]
+    return [*_run(volume), "--user=0", "--entrypoint=python3", image, "-c", script, "/tools"]
+
+
+def _run(volume: str) -> list[str]:
+    return ["docker", "run", "--rm", "--network=none", f"--volume={volume}:/tools"]
 
 
 def _install(props: Mapping[str, Any]) -> None:

@@ -70,7 +70,7 @@ class MemberRun:
     release: None if unknown. served: the release that last ran on its data, if that is a different one.
     lacks: why it is not Synced; empty if it is. image: the image that it runs.
     versioned: a table WITH SYSTEM VERSIONING, if there is any; None if the query failed.
-    oldest: the longest-standing member of its view, which is the writer (services/galera/routing/writer.sh).
+    oldest: the longest-standing member of its view, which is the writer (services/supervisor/rules.py).
     is_out_of_reach: its server is unreachable.
     """
 

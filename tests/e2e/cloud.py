@@ -81,6 +81,7 @@ def sandbox_up() -> Iterator[None]:
 @contextmanager
 def alone() -> Iterator[None]:
     """Yield a lock around whatever concurrent test runs share."""
+    _LOCKS.mkdir(exist_ok=True)
     with (_LOCKS / "e2e-turn.lock").open("w") as turn:
         fcntl.flock(turn, fcntl.LOCK_EX)
         yield

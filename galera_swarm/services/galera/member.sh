@@ -23,11 +23,11 @@ readonly crowded_file=$run_dir/crowded.cnf # poll.sh describes this file.
 # This file holds the count of consecutive failed SSTs and the time of the last (donor.sh).
 readonly sst_failures_file=$keep_dir/sst-failures
 readonly mark_file=$data_dir/galera-swarm-mark # state.sh describes this file.
-# A condition on the process list. DDL that waits for its turn is already replicated: KILL would cancel it on
-# this member alone.
-readonly may_be_killed="IFNULL(state, '') NOT LIKE '%isolation'"
 readonly health_port=9200 null_uuid=00000000-0000-0000-0000-000000000000
 readonly uuid_pattern='[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'
+
+# Returns 0 if every member but the writer is read-only (database.writers).
+has_single_writer() { [[ ${GALERA_WRITERS-} == one ]]; }
 
 # A peer in another datacenter gets this much more time to answer.
 readonly extra_seconds=${GALERA_EXTRA_ANSWER_SECONDS:-0}
@@ -139,11 +139,11 @@ new_id() {
     printf '%s' "$result"
 }
 
-# Wakes routing_loop after a change to a state file that it depends on. It writes only if the FIFO is empty,
+# Wakes the supervisor after a change to a state file that it depends on. It writes only if the FIFO is empty,
 # so it never fills up and blocks, even if its reader has died.
-wake_routing_loop() { [[ ! -p $run_dir/news ]] || { read -r -t 0 || echo >&0; } <>"$run_dir/news"; }
+wake_supervisor() { [[ ! -p $run_dir/news ]] || { read -r -t 0 || echo >&0; } <>"$run_dir/news"; }
 
-set_phase() { note "$run_dir/phase" "$1" && wake_routing_loop; }
+set_phase() { note "$run_dir/phase" "$1" && wake_supervisor; }
 
 # Returns the phase that peers see: the entrypoint's phase, refined by the status that the server last passed
 # to notify. A server that has been in the Primary component and no longer is has the phase nonprimary.
@@ -227,6 +227,15 @@ pause() { # SECONDS
     [[ -n ${pause_fd-} ]] || exec {pause_fd}<> <(:)
     read -r -t "$1" -u "$pause_fd" || :
     keep_seconds_monotonic
+}
+
+# Returns 0 as soon as the command CONDITION succeeds, or 1 after SECONDS.
+wait_until() { # SECONDS CONDITION...
+    local until=$((SECONDS + $1))
+    until "${@:2}"; do
+        ((SECONDS < until)) || return 1
+        pause 0.2
+    done
 }
 
 # SECONDS follows the server's clock. If that is set back by a year, every wait would last a year longer.

@@ -79,9 +79,7 @@ class StackConfig(Section):
         found = {"database.image": self.database.effective_image}
         for name, service in self.services.items():
             found |= {f"{name}.{key}": image for key, image in service.in_use(*service.IMAGES).items()}
-        if self.database.flavor == "mariadb":
-            found["backup.agentImage"] = self.backup.agent_image
-        return found
+        return found | {"backup.agentImage": self.backup.agent_image}
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -29,7 +29,6 @@ from tests.member_scripts import program_dir
 
 SCRIPTS = SERVICE.parent / "backup"
 TOOL_IMAGE = Backup().image
-BESIDE = f"{SCRIPTS}/member/beside:/opt/beside:ro"
 PASSWORD = "a-password-of-the-store"
 
 
@@ -270,7 +269,7 @@ class Agents:
 def backed_up_pair(scratch: Path, request: pytest.FixtureRequest, options: str = "") -> Iterator[Agents]:
     """Yield two members of the default image, after their first backup and restore test."""
     build_image(image := Database().effective_image)
-    members = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE])
+    members = Members(scratch, image=image)
     environment = Database.model_validate({"myCnf": options}).environment()
     members.settings = [f"{name}={value}" for name, value in environment.items()]
     (scratch / "user.cnf").write_text(options + Backup(enabled=True).server_options(options))

@@ -21,7 +21,15 @@ from components.load_balancer.config import (
 )
 from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, address_of, docker, eventually
+from tests.e2e.galera_service.members import (
+    DEFAULT_TIMEOUTS,
+    RUN_DIR,
+    Members,
+    address_of,
+    docker,
+    eventually,
+)
+from tests.e2e.galera_service.stalls import health
 from tests.e2e.ledger import Endpoint, ask
 
 IMAGE = LoadBalancer().image
@@ -114,28 +122,37 @@ class Balancers:
         eventually("the oldest member writes", lambda: self.writers() == {"galera-1"})
 
     def await_checks(self, number: int, expected: str) -> None:
-        """Waits until both load balancers have polled a member for two seconds after it logged that text.
+        """Waits until a member's poll has that text, and every load balancer has had its resulting answer."""
+        address, balancers = self.members.address(number), range(1, len(self.endpoints) + 1)
+        eventually(expected, lambda: expected in self.members.inside(number, f"cat {RUN_DIR}/serves"))
+        since = time.monotonic()
 
-        A restarted load balancer may have had another address before.
-        """
-        notes = "/dev/shm/galera-swarm"
-        eventually(expected, lambda: expected in self.members.inside(number, f"cat {notes}/serves"))
-        since = int(self.members.inside(number, "date +%s"))
-        asked = f"cut -d ' ' -f 1 {notes}/asked/*-writer"
+        def have_answer() -> bool:
+            rows = (row for n in balancers for row in self._rows("writer", n))
+            codes = [row["check_code"] for row in rows if row["addr"].startswith(f"{address}:")]
+            # Several checks must agree before a load balancer closes sessions.
+            return time.monotonic() > since + 2 and codes == [str(health(address, "/writer"))] * len(
+                balancers
+            )
 
-        def asked_since() -> bool:
-            stamps = map(int, self.members.inside(number, asked).split())
-            return sum(stamp >= since + 2 for stamp in stamps) == len(self.endpoints)
+        eventually("checks", have_answer)
 
-        eventually("checks", asked_since)
+    def statistics(self, number: int = 1) -> str:
+        """Return a load balancer's `show stat`."""
+        return self._command("show stat", number)
 
-    def statistics(self) -> str:
-        """Return the first one's `show stat`."""
-        return self._command("show stat")
+    def _rows(self, backend: str, number: int = 1) -> list[dict[str, str]]:
+        """Return the statistics of the members in a backend."""
+        rows = csv.DictReader(self.statistics(number).removeprefix("# ").splitlines())
+        return [
+            row
+            for row in rows
+            if row["pxname"] == backend and row["addr"] and not row["status"].startswith("MAINT")
+        ]
 
-    def _command(self, text: str) -> str:
+    def _command(self, text: str, number: int = 1) -> str:
         ask = f"exec 3<>/dev/tcp/127.0.0.1/9999 && echo '{text}' >&3 && cat <&3"
-        return docker("exec", self.name(1), "bash", "-c", ask, check=False)
+        return docker("exec", self.name(number), "bash", "-c", ask, check=False)
 
     @contextmanager
     def only_reader(self, number: int) -> Iterator[None]:
@@ -157,11 +174,8 @@ class Balancers:
 
     def servers(self, backend: str) -> dict[str, bool]:
         """Return the addresses in a backend of the first one, and whether each is healthy."""
-        table = self.statistics().removeprefix("# ")
         return {
-            row["addr"].partition(":")[0]: row["check_status"].endswith("L7OK")
-            for row in csv.DictReader(table.splitlines())
-            if row["pxname"] == backend and row["addr"] and not row["status"].startswith("MAINT")
+            row["addr"].partition(":")[0]: row["check_status"].endswith("L7OK") for row in self._rows(backend)
         }
 
     def shown(self) -> dict[str, list[str]]:

@@ -8,7 +8,7 @@ import pytest
 from galera_swarm.settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
-from tests.e2e.galera_service.backups import BESIDE, Agents
+from tests.e2e.galera_service.backups import Agents
 from tests.e2e.galera_service.members import IMAGE, Members, docker, eventually
 from tests.e2e.galera_service.watching import Watching
 
@@ -66,13 +66,13 @@ def backed_up(
     database_image: None, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Members]:
     """Yield three members that start as in a stack with backups, whose agents verify them."""
-    made = Members(scratch=tmp_path_factory.mktemp("backed-up"), entrypoint="/opt/beside")
+    made = Members(scratch=tmp_path_factory.mktemp("backed-up"))
     user: Path = made.scratch / "user.cnf"
     user.write_text(user.read_text() + Backup(enabled=True).server_options(""))
     authority = Authority(tmp_path_factory.mktemp("tls"))
     authority.lay("clients.pem", names=tuple(made.name(n) for n in range(1, 6)))
     (made.scratch / "secrets" / "backup_authority").write_text(authority.certificate)
-    made.mounts = [BESIDE, f"{authority.directory}:/etc/galera-swarm/tls:ro"]
+    made.mounts = [f"{authority.directory}:/etc/galera-swarm/tls:ro"]
     made.settings = ["GALERA_TLS_CLIENTS=optional"]
     for members in closed_at_the_end(made, request):
         members.bootstrap(1, 2, 3)

@@ -11,7 +11,7 @@ from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
-from tests.e2e.galera_service.backups import BESIDE, Agents
+from tests.e2e.galera_service.backups import Agents
 from tests.e2e.galera_service.members import Members, docker
 from tests.e2e.galera_service.random_sql import rows
 
@@ -39,10 +39,8 @@ def prepared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Agents]:
     build_image(image := Database().effective_image)
     sysbench.build(FAKETIME, Path(__file__).with_name("faketime"))
     scratch, authority = tmp_path_factory.mktemp("degraded"), Authority(tmp_path_factory.mktemp("tls"))
-    members = Members(
-        scratch, image=image, entrypoint="/opt/beside", settings=["GALERA_TLS_CLIENTS=optional"]
-    )
-    members.mounts = [BESIDE, f"{authority.directory}:/etc/galera-swarm/tls:ro"]
+    members = Members(scratch, image=image, settings=["GALERA_TLS_CLIENTS=optional"])
+    members.mounts = [f"{authority.directory}:/etc/galera-swarm/tls:ro"]
     authority.lay("clients.pem", days=-365, names=tuple(map(members.name, ALL)))
     (scratch / "user.cnf").write_text(OPTIONS + Backup(enabled=True).server_options(OPTIONS))
     (scratch / "secrets/held").write_text(HELD)

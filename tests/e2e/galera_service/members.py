@@ -7,6 +7,7 @@ import secrets
 import subprocess
 import threading
 import time
+import zlib
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -15,8 +16,12 @@ import pymysql
 
 from components.dead_peers import MEMBER_SYSCTLS
 from components.galera.member_files import CAPABILITIES
+from components.galera.python_volume import PYTHON_VOLUME
 from components.galera.timeouts import galera_environment
+from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
+from providers.backup.tools import python_command
+from tests.e2e.cloud import alone, build_image
 from tests.e2e.ledger import Connection
 from tests.member_scripts import program_dir
 
@@ -39,6 +44,18 @@ def docker(*words: str, stdin: str | None = None, check: bool = True, timeout: f
     if check:
         assert done.returncode == 0, f"docker {' '.join(words)}: {done.stderr}"
     return done.stdout.strip()
+
+
+@functools.cache
+def python_volume() -> str:
+    """Return a volume with the supervisor's Python. It is kept for later runs, like an image."""
+    build_image(image := Backup().agent_image)
+    recipe = [*python_command("", image), docker("image", "inspect", "--format={{.Id}}", image)]
+    name = f"{PYTHON_VOLUME.name}-{zlib.crc32(repr(recipe).encode()):08x}"
+    with alone():
+        if not docker("run", "--rm", f"--volume={name}:/tools", image, "ls", "/tools/python", check=False):
+            docker(*python_command(name, image)[1:])
+    return name
 
 
 def address_of(container: str, network: str) -> str:
@@ -81,7 +98,6 @@ class Members:
     image: str = IMAGE
     flavor: str = ""
     """Directory of the service with the scripts of a flavor that is not MariaDB."""
-    entrypoint: str = "/opt/galera-swarm/entrypoint"
     mounts: Sequence[str] = ()
     """Further mounts, each as `--volume` takes it."""
     settings: Sequence[str] = ()
@@ -120,7 +136,8 @@ class Members:
             docker(
                 *("run", "--detach", "--name", self.name(n), "--network", self.prefix),
                 *(("--network-alias", f"{self.prefix}-peers") if self.named else ()),
-                *("--entrypoint", self.entrypoint),
+                *("--entrypoint", "/opt/galera-swarm/entrypoint"),
+                f"--volume={python_volume()}:{PYTHON_VOLUME.target}:ro",
                 *(
                     "--volume",
                     f"{self.name(n)}:/var/lib/mysql",

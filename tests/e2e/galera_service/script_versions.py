@@ -5,7 +5,7 @@ import subprocess
 import tarfile
 from pathlib import Path
 
-from components.galera.member_files import script_texts
+from components.galera.member_files import script_texts, supervisor_texts
 from tests.e2e.cloud import ROOT
 from tests.member_scripts import program_dir
 
@@ -20,7 +20,7 @@ def released(commit: str, into: Path) -> Path:
 
 def shipped(into: Path) -> Path:
     """Return today's scripts as a stack gets them, without comments."""
-    for name, text in script_texts("mariadb").items():
+    for name, text in (script_texts("mariadb") | supervisor_texts()).items():
         (into / name).parent.mkdir(parents=True, exist_ok=True)
         (into / name).write_text(text)
         (into / name).chmod(0o555)

@@ -14,11 +14,11 @@ _SEIZE, _INTERRUPT = 0x4206, 0x4207
 _ALL_CHILDREN = 0x40000000
 
 
-def health(address: str) -> int:
-    """Return the status that the reader pool's check gets; 0 if there is none in time."""
+def health(address: str, path: str = "/") -> int:
+    """Return the status that a health check gets; 0 if there is none in time."""
     with contextlib.closing(http.client.HTTPConnection(address, 9200, timeout=3)) as check:
         try:
-            check.request("GET", "/")
+            check.request("GET", path)
             return check.getresponse().status
         except OSError, http.client.HTTPException:
             return 0

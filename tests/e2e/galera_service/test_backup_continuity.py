@@ -19,7 +19,7 @@ from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
 from tests.e2e.alarms import Diary
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.backups import BESIDE, PASSWORD, Agents, run, writing
+from tests.e2e.galera_service.backups import PASSWORD, Agents, run, writing
 from tests.e2e.galera_service.members import Members, docker
 from tests.e2e.galera_service.random_sql import rows
 from tests.e2e.galera_service.toolkit_image import TOOLKIT
@@ -37,7 +37,7 @@ def agents(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Agents]:
     """Provide the agents. The repository starts as a power cut during `restic init` leaves it."""
     build_image(image := Database().effective_image)
     scratch = tmp_path_factory.mktemp("continuity")
-    members = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE])
+    members = Members(scratch, image=image)
     with closing(members), closing(Agents(members)) as made:
         members.bootstrap(1, 2)
         run(members, "CREATE DATABASE d", "CREATE TABLE d.t (id SERIAL PRIMARY KEY, v FLOAT)", *[INSERT] * 50)

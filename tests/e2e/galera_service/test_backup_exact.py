@@ -16,7 +16,7 @@ from bench.backups import watched
 from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.backups import BESIDE, Agents, last_gtid, run
+from tests.e2e.galera_service.backups import Agents, last_gtid, run
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.galera_service.random_sql import NAMES, Dice, everything, quoted, rows
@@ -48,7 +48,7 @@ RELEASED = {
 @pytest.fixture(scope="module")
 def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
     build_image(image := Database().effective_image)
-    made = Members(tmp_path_factory.mktemp("exact"), image=image, entrypoint="/opt/beside", mounts=[BESIDE])
+    made = Members(tmp_path_factory.mktemp("exact"), image=image)
     (made.scratch / "user.cnf").write_text(OPTIONS + Backup(enabled=True).server_options(OPTIONS))
     for members in closed_at_the_end(made, request):
         members.bootstrap(1, 2)

@@ -10,7 +10,7 @@ import pytest
 from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.backups import BESIDE, Agents, restored, survives_a_crash
+from tests.e2e.galera_service.backups import Agents, restored, survives_a_crash
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.unit.launcher.repository import released
 
@@ -43,7 +43,7 @@ def sharing(tmp_path: Path) -> Iterator[list[Agents]]:
         made = []
         for name in ("production", "staging"):
             (scratch := tmp_path / name).mkdir()
-            members = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE])
+            members = Members(scratch, image=image)
             stack.callback(members.close)
             (scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
             made.append(stack.enter_context(closing(Agents(members))))

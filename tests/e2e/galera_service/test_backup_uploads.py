@@ -17,7 +17,7 @@ from galera_swarm.services.backup.backup_agent.catalogue import Keep
 from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.backups import BESIDE, PASSWORD, TOOL_IMAGE, Agents
+from tests.e2e.galera_service.backups import PASSWORD, TOOL_IMAGE, Agents
 from tests.e2e.galera_service.members import Members, docker
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
@@ -73,7 +73,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     """Yield a site that is added to a database which already has backups."""
     scratch = tmp_path_factory.mktemp("uploads")
     build_image(image := Database().effective_image)
-    members = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE])
+    members = Members(scratch, image=image)
     members.settings = [f"{name}={value}" for name, value in Database().environment().items()]
     (scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
     with closing(members), closing(Agents(members)) as agents:

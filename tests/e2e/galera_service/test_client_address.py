@@ -5,6 +5,7 @@ import socket
 from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import replace
+from hashlib import sha256
 
 import pymysql
 import pytest
@@ -84,9 +85,9 @@ def test_switching_it_on_refuses_no_connection_and_shows_the_client(balancers: B
 
 def test_another_container_cannot_claim_an_address_even_with_a_copied_digest(balancers: Balancers) -> None:
     members = balancers.members
-    copied = members.inside(
-        1, f"cut -d ' ' -f 2- /dev/shm/galera-swarm/balancers/{balancers.endpoints[0].host}"
-    )
+    token = (members.scratch / "secrets" / "galera_exchange_token").read_text().strip()
+    token = sha256(f"load-balancer/{token}".encode()).hexdigest()
+    copied = "1 " + sha256(f"{balancers.endpoints[0].host}/{token}".encode()).hexdigest()
     place = ["--rm", f"--network={members.prefix}", "--entrypoint=bash", members.image]
     answer = docker("run", *place, "-c", CLAIM, "-", members.address(1), copied)
     assert "does not accept client addresses" in answer

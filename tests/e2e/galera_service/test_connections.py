@@ -1,5 +1,6 @@
 """Clients have used up every connection of a member, and everything of galera-swarm still gets in."""
 
+import shlex
 import subprocess
 import sys
 import threading
@@ -11,13 +12,14 @@ from pathlib import Path
 import pymysql
 import pytest
 
+from components.galera.python_volume import PYTHON_VOLUME
 from galera_swarm.cli.client.members import query
 from galera_swarm.cli.operations.shell import local_client, sql
 from galera_swarm.settings.model.backup import Backup
 from tests.e2e.alarms import Diary
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
-from tests.e2e.galera_service.backups import BESIDE, Agents
+from tests.e2e.galera_service.backups import Agents
 from tests.e2e.galera_service.checks import checked
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.fake_ssh import FAKE_HOST, FakeServer, fake_stack
@@ -28,6 +30,13 @@ from tests.e2e.galera_service.watching import Watching
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 CROWDED = "/dev/shm/galera-swarm/crowded.cnf"
+_SUPERVISOR_PYTHON = f"cd /opt/galera-swarm && {PYTHON_VOLUME.target}/python -B"
+_CLOSE_OWN_SESSIONS = """
+from galera_swarm.services.supervisor import run_files, sessions, sql
+logins = sql.logins(run_files.first_line("/run/secrets/galera_root_password"), "")
+session = sql.Session("/run/mysqld/mysqld.sock", logins, 30)
+sessions.close_between_transactions(session, "host LIKE '127.%:%'", is_urgent=False)
+"""
 
 
 @contextmanager
@@ -67,7 +76,7 @@ def exhausted(members: Members, n: int, user: str = "root") -> Iterator[None]:
 def member(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
     """Yield one member with a binary log, which refuses clients without TLS."""
     build_image(request.param)
-    made = Members(tmp_path_factory.mktemp("full"), image=request.param, entrypoint="/opt/beside")
+    made = Members(tmp_path_factory.mktemp("full"), image=request.param)
     (made.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
     authority = Authority(tmp_path_factory.mktemp("tls"))
     authority.lay("clients.pem", names=(made.name(1),))
@@ -75,7 +84,7 @@ def member(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequ
     authority.put("members-authority.pem", authority.certificate)
     authority.put("clients", "required\n")
     authority.put("demanded", "")
-    made.mounts = [BESIDE, f"{authority.directory}:/etc/galera-swarm/tls:ro"]
+    made.mounts = [f"{authority.directory}:/etc/galera-swarm/tls:ro"]
     made.settings = ["GALERA_TLS_CLIENTS=optional", "GALERA_TLS_MEMBERS=required"]
     for members in closed_at_the_end(made, request):
         members.bootstrap(1)
@@ -89,16 +98,14 @@ def test_health_checks_status_and_scripts_get_in(member: Members) -> None:
         with plainly.open(f"http://{member.address(1)}:9200/", timeout=20) as answer:
             return bytes(answer.read())
 
-    scripts = (
-        "for part in member flavor server activity writer leaving; do . /opt/galera-swarm/$part.sh; done"
-    )
+    scripts = "for part in member flavor server activity; do . /opt/galera-swarm/$part.sh; done"
     with exhausted(member, 1):
         eventually("a health check by SQL", lambda: health() == b"Synced\n")
         answer = query(FakeServer(member, 1), member.name(1), with_tables=True)
         assert (answer.state, answer.facts.get("mute")) == ("Synced", None)
         assert member.inside(1, f"{scripts}; as_supervisor 'SELECT 7' 20") == "7"
-        ended = f"{scripts}; write_kill_login /tmp/login; close_idle_sessions /tmp/login 127.%:%"
-        assert member.inside(1, ended) == "0", "a drain must not wait for the member's own sessions"
+        ended = member.inside(1, f"{_SUPERVISOR_PYTHON} -c {shlex.quote(_CLOSE_OWN_SESSIONS)}")
+        assert ended == "", "a drain must get in, and must not wait for the member's own sessions"
 
 
 def test_sql_gets_in(member: Members, monkeypatch: pytest.MonkeyPatch, capfd, tmp_path: Path) -> None:

@@ -14,7 +14,7 @@ from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
 from providers.galera.accounts import password_hash
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.backups import BESIDE, Agents
+from tests.e2e.galera_service.backups import Agents
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.declared_user import App
 from tests.e2e.galera_service.members import NOTES, Members, eventually
@@ -131,7 +131,6 @@ def test_a_slow_log_under_the_users_own_name_is_rotated(pair: Members, read: Rea
 
 
 def test_a_restore_test_passes_and_writes_to_neither_log(members: Members) -> None:
-    members.entrypoint, members.mounts = "/opt/beside", [BESIDE]
     (members.scratch / "user.cnf").write_text(OPTIONS + Backup(enabled=True).server_options(""))
     members.bootstrap(1)
     with closing(Agents(members)) as agents:

@@ -1,5 +1,6 @@
 """Members and a load balancer whose DNS has lost the members' names, as Docker 29 can after a partition."""
 
+import time
 from collections.abc import Iterator
 from contextlib import closing
 
@@ -79,9 +80,13 @@ def test_the_load_balancer_keeps_members_and_sessions_when_the_name_expires(bala
     await_all_served(balancers)
     with closing(connect(balancers.endpoints[0], members.password, seconds=30)) as session:
         eventually("the end of the name in HAProxy", lambda: not balancers.servers("member-names"))
-        since = int(members.inside(1, "date +%s"))
-        asked = "cut -d ' ' -f 1 /dev/shm/galera-swarm/asked/*-writer"
-        eventually("ten more seconds of checks", lambda: int(members.inside(1, asked)) > since + 10)
+        since = time.monotonic()
+
+        def has_kept_them() -> bool:
+            assert balancers.servers("reader") == dict.fromkeys(addresses(members), True)
+            return time.monotonic() > since + 10
+
+        eventually("ten more seconds of checks", has_kept_them)
         assert is_alive(session)
     await_all_served(balancers)
 

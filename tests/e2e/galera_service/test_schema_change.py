@@ -19,7 +19,7 @@ from galera_swarm.settings.model.database import Database
 from tests.e2e.alarms import Diary
 from tests.e2e.cloud import ROOT, build_image
 from tests.e2e.galera_service.authority import Authority
-from tests.e2e.galera_service.backups import BESIDE, Agents, Here
+from tests.e2e.galera_service.backups import Agents, Here
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.galera_service.random_sql import rows
@@ -42,7 +42,7 @@ def in_manual(start: str) -> str:
 def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
     build_image(image := Database().effective_image)
     scratch = tmp_path_factory.mktemp("ddl")
-    made = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE], password="a-plain-one")
+    made = Members(scratch, image=image, password="a-plain-one")
     (made.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
     authority = Authority(tmp_path_factory.mktemp("tls"))
     authority.lay("clients.pem")

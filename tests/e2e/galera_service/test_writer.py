@@ -72,14 +72,13 @@ def test_a_client_that_connects_while_there_is_no_writer_waits_for_the_next(bala
     """That happens when a load balancer has the old writer's answer, but not yet the new one's."""
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
-    claim = "/dev/shm/galera-swarm/writer"
+    drain = "/dev/shm/galera-swarm/draining"
     with Ledger(balancers.endpoints, members.password, name="gap", pings=True) as ledger:
         writes(ledger, 20)
         held = [connect(endpoint, members.password) for endpoint in balancers.endpoints]
         # Longer than the 0.5 s in which a load balancer notices. The next claim comes up to 0.4 s later, and
         # must also be noticed before a client's timeout of 2 s.
-        now = "${EPOCHREALTIME/[.,]/}"
-        gap = f"until=$(({now} + 800000)); while (({now} < until)); do rm -f {claim}; done"
+        gap = f"echo leaving >{drain}.new; mv {drain}.new {drain}; sleep 0.8; rm {drain}"
         withdrawn = subprocess.Popen(["docker", "exec", members.name(number), "bash", "-c", gap])
         while withdrawn.poll() is None:
             for endpoint in balancers.endpoints:

@@ -7,6 +7,7 @@ time. A marker is a small write whose GTID shows how far the cluster's numbers h
 """
 
 import glob
+import shutil
 import threading
 import time
 from collections.abc import Iterator, Sequence
@@ -204,7 +205,7 @@ def _prune_for_space(agent: Agent) -> None:
 
 @contextmanager
 def _clients_drained(agent: Agent) -> Iterator[None]:
-    """Keeps clients drained by refreshing the file `wish`. member/beside confirms with the file `aside`."""
+    """Keeps clients drained by refreshing the file `wish`. The supervisor confirms with `aside`."""
     request, over = agent.config.backup_dir / "wish", threading.Event()
 
     def repeat() -> None:
@@ -213,6 +214,7 @@ def _clients_drained(agent: Agent) -> Iterator[None]:
                 note(request, str(now()))
 
     request.parent.mkdir(exist_ok=True)
+    shutil.chown(request.parent, agent.config.keep_dir.stat().st_uid)  # The supervisor does not run as root.
     (request.parent / "aside").unlink(missing_ok=True)
     note(request, str(now()))
     repeater = threading.Thread(target=repeat, daemon=True)

@@ -155,7 +155,7 @@ apply_register() {
 
 # The cases are SWITCH-ROLE: 1 if the cluster's scheduler is on, and the result of choose_event_role.
 act_on_event_role() {
-    choose_event_role "$runner" "$wanted" "$members"
+    if has_single_writer; then follow_writer "$runner"; else choose_event_role "$runner" "$wanted" "$members"; fi
     [[ $role == claim* ]] || vacant_since=""
     case $switch-$role in
     1-run) run_events ;;
@@ -203,6 +203,18 @@ choose_event_role() { # RUNNER WANTED "NAME ..."
         [[ -z $wanted_rank ]] || ((wanted_rank >= own_rank)) || role="give $2"
     elif ((own_rank < runner_rank)) && { [[ -z $wanted_rank ]] || ((own_rank < wanted_rank)); }; then
         role=want
+    fi
+}
+
+# Sets role like choose_event_role. An event runs as its definer, and so fails on any member but the writer.
+follow_writer() { # RUNNER
+    role=others
+    if [[ ! -e $claim_file ]]; then
+        [[ $1 != "$GALERA_MEMBER" ]] || role="give -"
+    elif [[ $1 == "$GALERA_MEMBER" ]]; then
+        role=run
+    else
+        role="claim 0" # The former writer is read-only, and stops its scheduler at its next poll.
     fi
 }
 

@@ -161,24 +161,12 @@ absent_members() {
 
 # A peer half-closes the connection after its request. By default socat then waits only 0.5 s for the reply,
 # which is too short on a busy machine.
-listen_forever() { # PORT PROGRAM
+answer_peers() {
     while :; do
-        as_mysql socat -t30 -T30 "TCP4-LISTEN:$1,fork,reuseaddr,max-children=64,backlog=64" "EXEC:$2" 2>/dev/null
+        as_mysql socat -t30 -T30 "TCP4-LISTEN:$exchange_port,fork,reuseaddr,max-children=64,backlog=64" \
+            "EXEC:$program_dir/answer" 2>/dev/null
         pause 1
     done
-}
-
-answer_peers() { listen_forever "$exchange_port" "$program_dir/answer"; }
-
-# Load balancers poll so often that a process per request would cost more than everything else here.
-serve_health_checks() {
-    local listener=$program_dir/lb-door handler=$program_dir/lb-health
-    while perl -c "$listener" 2>/dev/null; do
-        as_mysql perl "$listener" "$health_port" "$run_dir" "$handler" 10
-        pause 0.1 # Two failed checks, 0.25 s apart, make a load balancer close all sessions.
-    done
-    # Some images lack perl or one of its modules, which Red Hat packages singly.
-    listen_forever "$health_port" "$handler"
 }
 
 # Reads one request from stdin, and prints the reply. A request without a valid signature gets none.

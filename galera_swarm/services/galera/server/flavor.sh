@@ -1,7 +1,6 @@
 # shellcheck shell=bash
 # This file has everything that is specific to MariaDB: server options, the creation of data and accounts,
-# position recovery, the loading of other servers' dumps, and closing sessions between transactions. Another
-# Galera flavor replaces this file.
+# position recovery, and the loading of other servers' dumps. Another Galera flavor replaces this file.
 
 readonly recovery_options=(--wsrep-recover --wsrep-on=ON --wsrep-cluster-address=gcomm:// --disable-log-error
     --skip-networking --innodb-buffer-pool-dump-at-shutdown=OFF --innodb-buffer-pool-load-at-startup=OFF)
@@ -101,6 +100,8 @@ server_id_option() {
 # Prints the option for the statements that the server runs before it accepts clients.
 # The first lets dumps and our monitors read without waiting for other members' commits.
 # A dump would wait for the appliers that its own locks block, and a monitor must report a stalled member.
+# It also covers what read_only refuses only after it was replicated, such as CREATE PROCEDURE and SET
+# PASSWORD: a session that begins on a read-only member gets the method RSU, which wsrep_mode refuses first.
 # The user's init_connect runs afterwards. Ours is a SET, which also works without quorum or with an expired
 # password. MariaDB skips init_connect for accounts with CONNECTION ADMIN.
 # The others make our accounts need TLS exactly while this member has our certificate. Each member decides for
@@ -111,7 +112,9 @@ init_file_option() {
 		SET SESSION sql_mode = '', wsrep_on = OFF, sql_log_bin = OFF;
 		SET GLOBAL init_connect = CONCAT_WS('; ', CONCAT('SET wsrep_sync_wait = IF(USER() REGEXP ''^(swarm_monitoring|galera_swarm_monitor)@'' OR EXISTS ',
 		    '(SELECT 1 FROM performance_schema.session_account_connect_attrs WHERE processlist_id = CONNECTION_ID() ',
-		    'AND attr_name = ''program_name'' AND attr_value IN (''mysqldump'', ''mydumper'')), 0, @@wsrep_sync_wait)'),
+		    'AND attr_name = ''program_name'' AND attr_value IN (''mysqldump'', ''mydumper'')), 0, @@wsrep_sync_wait), ',
+		    'wsrep_OSU_method = IF(CONCAT(@@read_only) NOT IN (''0'', ''OFF'') AND FIND_IN_SET(''DISALLOW_LOCAL_GTID'', ',
+		    '@@wsrep_mode), ''RSU'', @@wsrep_OSU_method)'),
 		    IF(LENGTH(@@init_connect), @@init_connect, NULL));
 		SET @tls = IF(@@ssl_cert LIKE '/dev/shm/galera-swarm/%', 'SSL', IF(LENGTH(@@ssl_cert), NULL, 'NONE'));
 		SET @alter = (SELECT CONCAT('ALTER USER ', GROUP_CONCAT(QUOTE(User), '@', QUOTE(Host)), ' REQUIRE ', @tls)
@@ -278,69 +281,4 @@ repair_system_tables() { # DIR
     stop_setup_server && ((status == 0)) && return
     failure="the system tables that the init scripts brought cannot be used: $(last_errors "$run_dir/upgrade.out")"
     return 1
-}
-
-# Closes each session between transactions, when its client is least likely to be sending a statement, which
-# would be lost:
-# - a session that has been idle for a second;
-# - a busy session right after a statement that was seen running, since a pause then begins (after a ping, the next
-#   statement would follow at once);
-# - a session with longer pauses, in the first half of a pause of its usual length.
-# Later, any moment between transactions will do. This runs in the server, so that no delay separates the last
-# check from the KILL. Reads of innodb_trx must be more than 0.1 s apart, or InnoDB repeats its cached result
-# and a transaction could be missed. So each turn watches the sessions for at least 120 ms, and then until a
-# busy session has just ended a statement (ended_now), or until 400 ms have passed. The function prints the
-# number of sessions that are left. LOGIN is a client's option file, and HOSTS are LIKE patterns.
-#
-# The SQL uses these names, with times in milliseconds:
-#   p, t        a session in the process list, and its InnoDB transaction, if it has one
-#   s           what was seen of that session: last_query_id, its last running statement; idle_samples, how
-#               often it was idle; and total, the sum of its idle times in those samples
-#   candidate   an idle session outside a transaction. It is killed if it has run nothing since (`latest`),
-#               and has been idle for at most `till`, which is 1e12 for any time and -1 for never.
-#   target      the session to kill, or 0, for which KILL fails with the ignored error 1094
-close_idle_sessions() { # LOGIN HOSTS
-    local client hosts careful_seconds=12
-    [[ ! -s $reserved_file ]] || careful_seconds=3 # A former writer's sessions are cut after 5 s.
-    hosts=$(host_condition "$2")
-    client=$(program mariadb mysql) || return 1
-    as_mysql timeout 18 "$client" --defaults-file="$1" --connect-timeout=2 -NB 2>/dev/null <<-SQL
-		CREATE TEMPORARY TABLE mysql.galera_swarm_seen
-		    (session BIGINT PRIMARY KEY, last_query_id BIGINT, idle_samples INT, total DOUBLE);
-		DELIMITER //
-		BEGIN NOT ATOMIC
-		    DECLARE start, turn DATETIME(6) DEFAULT SYSDATE(6);
-		    DECLARE sessions, ended_now, target BIGINT DEFAULT 0;
-		    DECLARE CONTINUE HANDLER FOR 1094 BEGIN END; -- it has spoken again, or ended by itself
-		    REPEAT
-		        SET turn = SYSDATE(6);
-		        REPEAT
-		            INSERT INTO mysql.galera_swarm_seen
-		                SELECT id, IF(command = 'Sleep', 0, query_id), command = 'Sleep', IF(command = 'Sleep', time_ms, 0)
-		                FROM information_schema.processlist WHERE $hosts AND host NOT LIKE '127.0.0.1:%'
-		                ON DUPLICATE KEY UPDATE last_query_id = IF(command = 'Sleep', last_query_id, query_id),
-		                    idle_samples = idle_samples + (command = 'Sleep'), total = total + IF(command = 'Sleep', time_ms, 0);
-		            DO SLEEP(0.004);
-		            SELECT COUNT(*) INTO ended_now
-		                FROM information_schema.processlist p JOIN mysql.galera_swarm_seen s ON s.session = p.id
-		                WHERE p.command = 'Sleep' AND p.query_id = s.last_query_id AND p.time_ms <= 4;
-		        UNTIL SYSDATE(6) > turn + INTERVAL IF(ended_now, 120, 400) * 1000 MICROSECOND END REPEAT;
-		        FOR candidate IN (SELECT p.id AS session, p.query_id AS latest, CASE
-		                WHEN p.time_ms >= 1000 OR SYSDATE(6) > start + INTERVAL $careful_seconds SECOND THEN 1e12
-		                WHEN p.query_id = s.last_query_id AND p.time_ms <= 5 THEN 6
-		                WHEN s.idle_samples >= 10 AND p.time_ms BETWEEN 50 AND s.total / s.idle_samples THEN s.total / s.idle_samples
-		                ELSE -1 END AS till
-		            FROM information_schema.processlist p JOIN mysql.galera_swarm_seen s ON s.session = p.id
-		            LEFT JOIN information_schema.innodb_trx t ON t.trx_mysql_thread_id = p.id
-		            WHERE $hosts AND host NOT LIKE '127.0.0.1:%' AND p.command = 'Sleep' AND t.trx_id IS NULL) DO
-		            SET target = (SELECT COALESCE(MAX(id), 0) FROM information_schema.processlist WHERE id = candidate.session
-		                AND command = 'Sleep' AND query_id = candidate.latest AND time_ms <= candidate.till);
-		            KILL CONNECTION target;
-		        END FOR;
-		        DO SLEEP(0.01); -- those that were ended are gone by then
-		        SELECT COUNT(*) INTO sessions FROM information_schema.processlist WHERE $hosts AND host NOT LIKE '127.0.0.1:%';
-		    UNTIL sessions = 0 OR SYSDATE(6) > start + INTERVAL 15 SECOND END REPEAT;
-		    SELECT sessions;
-		END //
-	SQL
 }

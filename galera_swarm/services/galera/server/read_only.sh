@@ -21,11 +21,14 @@ readonly demotion_grant="SHOW VIEW ON \`galera-swarm-demoted\`.*"
 readonly demoted="mysql.db WHERE Db = 'galera-swarm-demoted'"
 
 # Prints the option with which the server starts read-only, if it must. A joiner gets the table only with its
-# IST or SST, so it relies on its peers' answers.
+# IST or SST, so it relies on its peers' answers. With a single writer, only the supervisor switches it off.
 read_only_option() {
     rm -f "$read_only_file"
-    [[ -e $read_only_table ]] || grep -qs ' read_only=yes' "$run_dir/answers" || return 0
-    note "$read_only_file" starting
+    if [[ -e $read_only_table ]] || grep -qs ' read_only=yes' "$run_dir/answers"; then
+        note "$read_only_file" starting
+    elif ! has_single_writer; then
+        return 0
+    fi
     printf -- --read-only=ON
 }
 
@@ -92,10 +95,11 @@ refuse_writes() {
 	SQL
 }
 
-# Undoes refuse_writes. It switches read_only off only if this script has switched it on.
+# Undoes refuse_writes. It switches read_only off only if this script has switched it on. A single writer's
+# supervisor does that once read_only_file is gone.
 accept_writes() {
     local is_ours=0
-    [[ ! -e $read_only_file ]] || is_ours=1
+    [[ ! -e $read_only_file ]] || has_single_writer || is_ours=1
     as_local_root <<-SQL || { pause 0.5 && return 1; }
 		BEGIN NOT ATOMIC
 		    DECLARE CONTINUE HANDLER FOR 1141 BEGIN END; -- another member was faster
@@ -109,7 +113,8 @@ accept_writes() {
 	SQL
     [[ $(noted "$read_only_file") != on ]] || say "The cluster accepts writes again"
     # The file stays until the health check has polled again.
-    ((!is_ours)) || { pause 1.5 && rm -f "$read_only_file"; }
+    ((!is_ours)) || pause 1.5
+    rm -f "$read_only_file" && wake_supervisor
 }
 
 # Releases up to 0.5.0 marked the accounts with a role. While any role exists, MariaDB lets every login alter

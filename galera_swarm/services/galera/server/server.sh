@@ -82,7 +82,7 @@ transfer_tls_options() {
 
 # Writes my.cnf: our defaults, the user's files, and the options that we control. `cpat` matches the entries
 # of the data directory that an SST must not delete. flavor.sh has the *_options that are not defined here.
-# With wsrep_sync_wait, a read sees what other members have committed (local_reads.sh).
+# With wsrep_sync_wait, a read sees what other members have committed (services/supervisor/server.py).
 write_server_config() {
     local library directory
     library=$(galera_library) || return 1
@@ -108,6 +108,7 @@ write_server_config() {
 			binlog_format=ROW
 			default_storage_engine=InnoDB
 			innodb_autoinc_lock_mode=2
+			$(! has_single_writer || echo wsrep_auto_increment_control=OFF)
 			$(cluster_options)
 			wsrep_provider=$library
 			wsrep_provider_options="$(provider_options)"
@@ -257,7 +258,7 @@ start_server() { # ADDRESS START_POSITION OPTION...
     read_tls_requirement
     [[ $tls_required == OFF ]] || options+=(--require-secure-transport=ON)
     note "$run_dir/secure_transport" "$tls_required"
-    rm -f "$run_dir"/{status,was_primary,sst_synced,newest_view,view_now,views,gives,lost,step_down,draining,tables,trusted,local-reads}
+    rm -f "$run_dir"/{status,was_primary,sst_synced,newest_view,view_now,views,gives,lost,step_down,draining,tables}
     rm -f "$run_dir/serves" # The last poll was of the previous server.
     ((view_floor < 0)) || note "$run_dir/newest_view" "$((view_floor + 1))"
     read_note "$run_dir/server"

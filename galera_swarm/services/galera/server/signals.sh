@@ -6,7 +6,7 @@
 # to a child, which does the work. The signal kills that child, except while it waits for its server.
 #
 # `signalled` is not empty if a signal interrupted the current wait, and `stopping` once a stop was requested.
-# `drain` moves the clients away (leaving.sh), and end_discovery unregisters the member from etcd, if it uses
+# `drain` moves the clients away (supervisor.sh), and end_discovery unregisters the member from etcd, if it uses
 # that. The file was_primary exists once the server has joined the cluster.
 
 # Runs the function in a child, and exits with its status, or with 0 after a stop.

@@ -5,6 +5,10 @@
 #
 # All sizes are in KiB. Functions named read_* return their text in `result`, unless they say otherwise.
 
+# A condition on the process list. DDL that waits for its turn is already replicated: KILL would cancel it on
+# this member alone.
+readonly may_be_killed="IFNULL(state, '') NOT LIKE '%isolation'"
+
 readonly own_accounts="'system user', 'event_scheduler', 'unauthenticated user', 'mysql', 'swarm_monitoring',
     'galera_swarm_agent', 'galera_swarm_monitor', 'galera_swarm_upgrade'"
 
@@ -180,6 +184,21 @@ query_guard_session() { # STATEMENT
     done
     close_guard_session
     return 1
+}
+
+# Writes an option file for an account that can kill sessions. It prefers the account mysql, since root's
+# password may have changed since this container got its secret. It uses root in clusters that were created
+# before mysql had the privilege.
+write_kill_login() { # FILE
+    local client
+    client=$(program mariadb mysql) || return 1
+    client_config "$1" mysql "$secrets_dir/galera_monitor_password"
+    # root is denied on the extra port, so this tries the socket's spare connection.
+    [[ ! -s $crowded_file ]] || as_mysql timeout 4 "$client" --defaults-file="$1" -e 'DO 0' 2>/dev/null ||
+        sed -i '/^!include /d' "$1"
+    grep -q 'CONNECTION[ _]ADMIN' \
+        < <(as_mysql timeout 4 "$client" --defaults-file="$1" --connect-timeout=2 -NBe 'SHOW GRANTS' 2>/dev/null) ||
+        client_config "$1" root "$secrets_dir/galera_root_password"
 }
 
 open_guard_session() {

@@ -27,6 +27,8 @@ start_missing_jobs() { # FUNCTION...
     done
 }
 
+is_job_running() { [[ -n $1 ]] && kill -0 "$1" 2>/dev/null; } # PID
+
 start_supervision() {
     rm -f "$run_dir"/{notification_lost,job-watch_server}
     job_restart_loop &
@@ -128,7 +130,7 @@ restart_exhausted_server() { # WHAT_IT_LACKS
     report out-of-resources "$text"
     : >"$run_dir/step_down"
     : >"$run_dir/exhausted"
-    echo stopping >"$run_dir/phase" && wake_routing_loop # The server cannot report that itself.
+    echo stopping >"$run_dir/phase" && wake_supervisor # The server cannot report that itself.
     kill -TERM "$server_pid"
     kill_when_idle "$server_pid"
 }

@@ -5,9 +5,8 @@
 # holds MICROSECONDS RESULT REASON. The file `relaxed` exists while flow control is relaxed for a client's
 # lock (locks.sh), and claim_file while this member is the writer.
 
-readonly cache_fresh_us=3000000      # A cached health result is valid for this long.
-# shellcheck disable=SC2034 # lb-health reads it.
-readonly cache_max_age_us=15000000 # A good result stays valid for this long while the next poll is slow.
+readonly health_cache_file=$run_dir/serves
+readonly cache_fresh_us=3000000 # A cached health result is valid for this long.
 readonly max_late_polls=20 max_queued=100 max_queued_polls=10
 
 readonly poll_sql="
@@ -17,18 +16,6 @@ readonly poll_sql="
         'wsrep_flow_control_requested', 'Threads_connected', 'wsrep_evs_evict_list');
     SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_desync', 'wsrep_reject_queries', 'read_only', 'event_scheduler',
         'max_connections')"
-
-# Polls the server once and prints the reason for the result. It returns what evaluate_poll does.
-serves_clients() {
-    local client name value
-    local -A server_vars=()
-    client=$(program mariadb mysql) || return 1
-    while IFS=$'\t' read -r name value; do
-        [[ -z $name ]] || server_vars[$name]=$value
-    done < <(timeout 2 "$client" --defaults-file="$run_dir/monitor.cnf" -NBe "$poll_sql" 2>&1)
-    correct_cluster_status
-    evaluate_poll
-}
 
 # Galera logs "Restored state" instead of "Shifting" when a member resumes a state, as after a loss of quorum.
 state_changes() { grep -aoE '(Shifting|Restored state) [^ ]+ -> [^ ]+' "$log_file"; }
@@ -50,7 +37,8 @@ may_lag() {
 # Evaluates the caller's array server_vars, and prints the reason for the result. It returns 0 if the member
 # can serve, 1 if it cannot, 2 if the server does not answer at all, and 3 if it can serve as a last resort.
 # In a read-only cluster, read_only.sh sets read_only and keeps read_only_file, and the members go on serving
-# reads. Without that file, somebody has set read_only on this member alone.
+# reads. Without that file, somebody has set read_only on this member alone, unless the cluster has a single
+# writer.
 evaluate_poll() {
     if ((!${#server_vars[@]})); then
         printf 'no answer over SQL' && return 2
@@ -63,7 +51,7 @@ evaluate_poll() {
         printf 'not ready'
     elif [[ ${server_vars[wsrep_reject_queries]-NONE} != NONE ]]; then
         printf 'rejects queries by hand'
-    elif [[ ${server_vars[read_only]-OFF} != OFF && ! -e $read_only_file ]]; then
+    elif [[ ${server_vars[read_only]-OFF} != OFF && ! -e $read_only_file ]] && ! has_single_writer; then
         printf 'read only'
     elif [[ ${server_vars[wsrep_desync]-} == ON ]]; then
         printf 'desynced by hand' && return 3
@@ -102,8 +90,14 @@ evaluate_failed_poll() {
     [[ $health != no || $reason == 'no answer over SQL'* ]]
 }
 
-# Polls the server. This runs apart from routing_loop, since a poll may be slow. Its locals hold the state
-# between polls:
+health_poll_loop() {
+    trap '' PIPE # A closed session is reopened.
+    while pause 0.1; do
+        ! is_in_primary_component || poll_while_in_primary_component
+    done
+}
+
+# Its locals hold the state between polls:
 #   poll_pid              the PID of the SQL client
 #   poll_in, poll_out     the file descriptors that write to that client and read from it
 #   session_polls         the number of polls since that client last logged in
@@ -114,12 +108,26 @@ evaluate_failed_poll() {
 #   queued_polls          the consecutive answers that showed it Joined, or with over max_queued write sets queued
 #   refused_polls         the consecutive polls whose login was refused
 #   health_when_refused   the result that the first of those polls got
-health_poll_loop() {
+#   announced             the last result for which the supervisor was woken
+poll_while_in_primary_component() {
     local poll_pid="" session_polls=0 poll_in="" poll_out="" synced_answer="" position=- suspected="" examiner_pid="" late_polls=0 queued_polls=0 ticks="" refused_polls=0 health_when_refused=no
-    trap '' PIPE # A closed session is reopened.
-    while is_routing; do
+    local announced=""
+    while is_in_primary_component; do
         update_health_cache
-        pause 0.8
+        pause_until_next_poll
+    done
+    close_poll_session
+}
+
+# A server that has become Synced is polled at once, since clients may be waiting for it.
+pause_until_next_poll() {
+    local result
+    read_phase
+    [[ $result == joining ]] || { pause 0.8 && return; }
+    for _ in {1..8}; do
+        pause 0.1
+        read_phase
+        [[ $result == joining ]] || return 0
     done
 }
 
@@ -245,6 +253,7 @@ update_health_cache() {
         new_health=behind new_reason="far behind the other members"
     fi
     printf '%s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$new_health" "$new_reason" >"$health_cache_file"
+    [[ $new_health == "${announced-}" ]] || { announced=$new_health && wake_supervisor; }
 }
 
 # Sets new_health after a poll without an answer. On 503 a load balancer closes all sessions. So one late poll

@@ -1,0 +1,25 @@
+"""The volume with the Python that runs the members' supervisor, in both modes."""
+
+from collections.abc import Sequence
+
+import pulumi
+
+from components.container_parts import Volume
+from components.infrastructure import ServiceHost
+from providers.backup import PythonVolume, PythonVolumeArgs
+
+PYTHON_VOLUME = Volume(name="galera-swarm-python", target="/opt/galera-swarm-python")
+
+
+def install_python(
+    image: pulumi.Input[str], hosts: Sequence[ServiceHost], parent: pulumi.Resource
+) -> list[pulumi.Resource]:
+    """Fill the volume on these servers. A member's service must depend on the result."""
+    return [
+        PythonVolume(
+            f"python-{host.hostname}",
+            PythonVolumeArgs(ssh=host.ssh, node_id=host.node_id, image=image, volume=PYTHON_VOLUME.name),
+            pulumi.ResourceOptions(parent=parent, depends_on=list(host.ready)),
+        )
+        for host in {host.hostname: host for host in hosts}.values()
+    ]

@@ -1,0 +1,28 @@
+# shellcheck shell=bash
+# Starts the supervisor (services/supervisor), which answers the health port and keeps the writer role, and
+# asks it to drain the clients. It writes these files:
+#   claim_file   exists while this member is the writer
+#   drain_file   exists while this member turns clients away before a stop or a backup
+
+readonly claim_file=$run_dir/writer drain_file=$run_dir/draining
+: "${python:=/opt/galera-swarm-python/python}"
+
+run_supervisor() {
+    PYTHONPATH=$program_dir exec "$python" -S -B -P -X utf8 -m galera_swarm.services.supervisor \
+        "$program_dir" "$run_dir" "$data_dir" "$secrets_dir" "$config_dir/conf.d/50-user.cnf" "$socket"
+}
+
+# Moves the events and the clients to other members. The supervisor's own timeouts add up to less than ours.
+drain() {
+    hand_over_events
+    : >"$run_dir/drain-request"
+    wait_until 60 has_drained
+}
+
+has_drained() { [[ ! -e $run_dir/drain-request ]] || ! is_supervisor_running; }
+
+is_supervisor_running() {
+    local result
+    read_note "$run_dir/job-run_supervisor"
+    is_job_running "${result// /}"
+}

@@ -1,0 +1,71 @@
+"""Answers the requests on the health port ("Health checks" in docs/reference/member.md)."""
+
+import asyncio
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from galera_swarm.services.supervisor.balancers import Balancers
+from galera_swarm.services.supervisor.health import ANY, READER, WRITER, health_answer
+from galera_swarm.services.supervisor.health_port import Request
+from galera_swarm.services.supervisor.role import WriterRole
+from galera_swarm.services.supervisor.rules import HAS_RESERVED, RESERVATION
+from galera_swarm.services.supervisor.run_files import RunFiles, first_line
+
+_IPV4 = re.compile(r"[0-9]+(\.[0-9]+){3}")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Routes:
+    """Health checks are answered from memory. Whatever reads the volume runs in another thread.
+
+    metrics: returns the text for Prometheus. close_balancer: begins to close that address's sessions.
+    """
+
+    files: RunFiles
+    role: WriterRole
+    balancers: Balancers
+    metrics: Callable[[], str]
+    close_balancer: Callable[[str], object]
+
+    async def answer(self, request: Request) -> tuple[int, str]:
+        if request.path == RESERVATION:
+            return (HAS_RESERVED, "reserved") if self.role.has_reserved else (202, "free")
+        match request.path:
+            case "/leaving":
+                self.close_balancer(request.address)
+                return 202, "closing the sessions of this load balancer"
+            case "/events":  # Members of 0.7.0 ask before they coordinate their events.
+                return 202, "coordinates events with the other members"
+            case "/metrics":
+                return 200, await asyncio.to_thread(self.metrics)
+            case "/peers":
+                return 200, await asyncio.to_thread(self._known_peers)
+        return await self._check(request, request.path if request.path in (WRITER, READER) else ANY)
+
+    async def _check(self, request: Request, path: str) -> tuple[int, str]:
+        credential = request.headers.get("balancer")
+        is_admitted = credential is None or await self._admit(request.address, credential)
+        member, role = self.files.observe(), self.role
+        status, reason = health_answer(path, member, is_writer=role.is_writer, is_cut=role.is_cut)
+        if not is_admitted and status not in (410, 503):
+            status, reason = 404, "does not accept client addresses from this load balancer"
+        self.balancers.record(
+            request.address, path, status, request.headers.get("x-haproxy-server-state", "")
+        )
+        return status, reason
+
+    async def _admit(self, address: str, credential: str) -> bool:
+        """Verify a load balancer that sends PROXY headers, and give the server a moment to trust it."""
+        if not self.balancers.authenticate(address, credential):
+            return False
+        for _ in range(15):
+            if address in self.balancers.trusted or self.files.observe().phase != "primary":
+                break
+            await asyncio.sleep(0.1)
+        return address in self.balancers.trusted
+
+    def _known_peers(self) -> str:
+        """Return the peers' last known addresses, for a load balancer that lost their names."""
+        addresses = map(first_line, sorted((self.files.keep_dir / "peers").glob("*")))
+        return ",".join(filter(_IPV4.fullmatch, addresses))

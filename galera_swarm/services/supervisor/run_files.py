@@ -1,0 +1,92 @@
+"""The files that the supervisor shares with the member's scripts (docs/internals/member-files.md)."""
+
+import os
+from pathlib import Path
+
+from galera_swarm.services.supervisor.member import Drain, Health, Member, parse_view, refine_phase
+
+#: These exist while the member is the writer, and from its reservation until its handover has ended.
+WRITER, RESERVED = "writer", "reserved"
+#: `notify` creates this when a member with a reservation loses quorum, and waits for its removal.
+LOST_QUORUM = "lost-quorum"
+#: `drain` creates this before the server stops, and waits for its removal.
+STOP_REQUEST = "drain-request"
+_DRAINING = "draining"
+
+
+def first_line(path: Path | str) -> str:
+    """Return the first line of a small file, or nothing if there is no such file."""
+    try:
+        with open(path, "rb", buffering=0) as file:
+            return file.read().partition(b"\n")[0].decode(errors="replace")
+    except FileNotFoundError:
+        return ""
+
+
+class RunFiles:
+    """The member's directory in memory, and its volume.
+
+    Only the methods that say so read the volume, whose disk may hang.
+    """
+
+    def __init__(self, name: str, run_dir: Path, data_dir: Path) -> None:
+        self.name, self.run_dir, self.data_dir = name, run_dir, data_dir
+        self.keep_dir = data_dir / ".galera-swarm"
+        self._poll = ""
+
+    def read(self, name: str) -> str:
+        return first_line(f"{self.run_dir}/{name}")
+
+    def has(self, name: str) -> bool:
+        return os.access(f"{self.run_dir}/{name}", os.F_OK)
+
+    def flag(self, name: str, *, is_set: bool) -> None:
+        """Create or remove an empty file, which needs no free space."""
+        if is_set:
+            (self.run_dir / name).touch()
+        else:
+            (self.run_dir / name).unlink(missing_ok=True)
+
+    def set_drain(self, drain: Drain) -> None:
+        if drain is Drain.NONE:
+            self.flag(_DRAINING, is_set=False)
+        else:
+            draft = self.run_dir / f"{_DRAINING}.{drain}"
+            draft.write_text(f"{drain}\n")
+            draft.replace(self.run_dir / _DRAINING)
+
+    def observe(self) -> Member:
+        was_primary = self.has("was_primary")
+        phase = refine_phase(self.read("phase") or "recovering", self.read("status"), was_primary=was_primary)
+        health, reason = self._last_poll()
+        stall_status, _, stall_cause = self.read("stalled").partition(" ")
+        return Member(
+            phase=phase,
+            has_quorum=phase == "primary" or (phase == "joining" and was_primary),
+            has_lost_quorum=self.has(LOST_QUORUM),
+            view=parse_view(self.read("view_now").partition(" ")[2], self.name),
+            health=health,
+            reason=reason,
+            stall_status=int(stall_status or 200),
+            stall_cause=stall_cause,
+            is_locked=bool(self.read("locked")),
+            drain=Drain(self.read(_DRAINING)),
+        )
+
+    def _last_poll(self) -> tuple[Health, str]:
+        """Return the last result however old it is, since overload delays the polls too.
+
+        The file is empty for a moment whenever it is rewritten, which must not count as a refusal.
+        """
+        self._poll = self.read("serves") or (self._poll if self.has("serves") else "")
+        _, health, reason = (self._poll or "0 no no answer over SQL yet").split(" ", 2)
+        return Health(health), reason
+
+    def running_server(self) -> str:
+        """Return a name for this run of the server, or nothing if none is running."""
+        pid = self.read("server_pid")
+        return f"{self.read('epoch')}/{pid}" if pid and os.access(f"/proc/{pid}", os.F_OK) else ""
+
+    def is_standby(self) -> bool:
+        """Return whether the whole cluster is read-only (server/read_only.sh). This reads the volume."""
+        return self.has("read-only") or (self.data_dir / "mysql/galera_swarm_read_only.frm").exists()

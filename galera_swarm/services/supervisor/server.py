@@ -1,0 +1,196 @@
+"""Carries out the writer role's actions on the database server.
+
+A read waits until its member has applied all earlier commits (wsrep_sync_wait). The writer applies them once,
+before it takes the role. Its sessions then read without waiting, and are called local readers here. A session
+keeps that setting for life, so they must end when the role moves on.
+"""
+
+import socket
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from galera_swarm.services.supervisor import sessions
+from galera_swarm.services.supervisor.log import ErrorLog
+from galera_swarm.services.supervisor.sessions import APPLICATIONS, REPLICAS, from_hosts
+from galera_swarm.services.supervisor.sql import DIRTY_READS, Session, SqlError, is_refusal
+
+_CURRENT_READS = "wsrep_sync_wait = 1, wsrep_dirty_reads = OFF"
+#: Sessions that may hold a lock for which `read_only` waits. The account mysql runs an SST.
+_MAY_WRITE = (
+    f"id <> CONNECTION_ID() AND NOT {REPLICAS}"
+    " AND user NOT IN ('system user', 'event_scheduler', 'galera_swarm_monitor', 'mysql')"
+)
+
+
+@dataclass(frozen=True)
+class _LocalReaders:
+    """They are the sessions up to `last_id`. since: the Unix time at the start of the handover."""
+
+    last_id: int
+    since: int
+
+    @property
+    def condition(self) -> str:
+        return f"(id <= {self.last_id} AND {APPLICATIONS})"
+
+
+class Server:
+    """The server, as the writer role sees it. No method raises SqlError, since the next turn tries again.
+
+    running: returns a name for the server's present run, or nothing. What was set ends with a run.
+    close_later: closes the sessions that meet a condition, between transactions and in the background.
+    keeps_sync_wait: the user's my.cnf has a value, which applies to the writer too.
+    """
+
+    def __init__(
+        self,
+        session: Session,
+        running: Callable[[], str],
+        close_later: Callable[[str], object],
+        *,
+        keeps_sync_wait: bool,
+    ) -> None:
+        self._session, self._running, self._close_later = session, running, close_later
+        self._keeps_sync_wait = keeps_sync_wait
+        self._writable_run = self._local_reads_run = ""
+        self._local_readers: _LocalReaders | None = None
+        self._errors = ErrorLog("switch this member's read_only")
+
+    def assume_writer(self) -> None:
+        """Take over from a supervisor that died with a reservation."""
+        self._writable_run = self._running()
+        self._local_reads_run = "" if self._keeps_sync_wait else self._running()
+
+    def _is_running(self, run: str) -> bool:
+        return bool(run) and run == self._running()
+
+    def catch_up(self, *, or_refused: bool) -> bool:
+        """Return True once the server has applied everything that the cluster had committed before.
+
+        or_refused: also if every login is refused, which need not leave the cluster without a writer.
+        """
+        try:
+            self._session.open()
+        except SqlError as exc:
+            return or_refused and is_refusal(exc)
+        try:
+            with self._setting(_CURRENT_READS, DIRTY_READS):
+                self._session.rows("SELECT 1")
+        except SqlError:
+            return False
+        return True
+
+    @contextmanager
+    def _setting(self, values: str, usual_values: str) -> Iterator[None]:
+        """Raises SqlError if the connection was replaced meanwhile, since the new one lacks the values."""
+        self._session.rows(f"SET SESSION {values}")
+        connection = self._session.open()
+        try:
+            yield
+            if self._session.open() is not connection:
+                raise SqlError
+        finally:
+            with suppress(SqlError):
+                self._session.rows(f"SET SESSION {usual_values}")
+
+    # ---- read_only ----
+
+    def accept_writes(self) -> bool:
+        self._writable_run = self._running()  # A statement may take effect after its client's timeout.
+        return self._set_read_only("OFF")
+
+    def refuse_writes(self, *, by_force: bool = False) -> bool:
+        """Return whether the server is known to be read-only, as it is from its start."""
+        if not self._is_running(self._writable_run):
+            return True
+        if by_force:
+            with suppress(SqlError):
+                sessions.kill(self._session, sessions.find(self._session, _MAY_WRITE))
+        if self._set_read_only("ON"):
+            self._writable_run = ""
+        return not self._writable_run
+
+    def stay_read_only(self) -> None:
+        """Undo a manual change. That also opens the session before this member may need it."""
+        self._set_read_only("ON")
+
+    def _set_read_only(self, value: str) -> bool:
+        """With wsrep_on, this would desync the member and pause Galera, and fail without quorum."""
+        try:
+            with self._setting("wsrep_on = OFF, lock_wait_timeout = 1", "wsrep_on = ON"):
+                self._session.rows(f"SET GLOBAL read_only = {value}")
+        except SqlError as exc:
+            if is_refusal(exc):
+                self._errors.failed(exc)
+            return False
+        self._errors.succeeded()
+        return True
+
+    def close_read_only_sessions(self) -> None:
+        """Those that began on a read-only server can never run DDL (`init_file_option` in flavor.sh)."""
+        with suppress(SqlError):
+            ordinary = f"{APPLICATIONS} AND user NOT IN ('root', 'swarm_monitoring')"
+            if found := sessions.find(self._session, ordinary):
+                self._close_later(f"id IN ({', '.join(map(str, found))})")
+
+    # ---- local readers ----
+
+    def allow_local_reads(self) -> None:
+        if not self._keeps_sync_wait:
+            self._local_reads_run, self._local_readers = self._running(), None
+            with suppress(SqlError):
+                self._session.rows("SET GLOBAL wsrep_sync_wait = 0")
+
+    def has_local_readers(self) -> bool:
+        """Make new sessions wait again, and return whether local readers are known to remain."""
+        if not self._is_running(self._local_reads_run):
+            return False
+        try:
+            if self._local_readers is None:
+                self._session.rows("SET GLOBAL wsrep_sync_wait = 1")
+                ((now,),) = self._session.rows("SELECT UNIX_TIMESTAMP()")
+                self._local_readers = _LocalReaders(sessions.last_id(self._session), int(now))
+            if not sessions.find(self._session, self._local_readers.condition):
+                self._local_reads_run, self._local_readers = "", None
+        except SqlError:
+            return False
+        return self._local_readers is not None
+
+    def kill_local_readers(self) -> None:
+        """Spare a transaction that began before the handover, since it reads from its snapshot anyway."""
+        if readers := self._local_readers:
+            begun = sessions.in_transaction(begun_by=f"FROM_UNIXTIME({readers.since})")
+            self._kill(f"{readers.condition} AND NOT {begun}")
+
+    # ---- the load balancers' sessions ----
+
+    def close_writer_sessions(self, balancers: Sequence[str]) -> None:
+        """Begin to close the sessions from these hosts, and the local readers."""
+        readers = self._local_readers.condition if self._local_readers else "FALSE"
+        self._close_later(f"{from_hosts(balancers)} OR {readers}")
+
+    def kill_replicas(self, balancers: Sequence[str]) -> None:
+        self._kill(f"{from_hosts(balancers)} AND {REPLICAS}")
+
+    def kill_cut_sessions(self, balancers: Sequence[str]) -> None:
+        """The server notices a closed connection only between statements, so a procedure would go on."""
+        with suppress(SqlError):
+            busy = sessions.find(self._session, f"{from_hosts(balancers)} AND command <> 'Sleep'")
+            connected = connected_clients(Path("/proc/net/tcp").read_text("ascii")) if busy else set()
+            sessions.kill(self._session, (id_ for id_, host in busy.items() if host not in connected))
+
+    def _kill(self, condition: str) -> None:
+        with suppress(SqlError):
+            sessions.kill(self._session, sessions.find(self._session, condition))
+
+
+def connected_clients(table: str) -> set[str]:
+    """Return the remote HOST:PORT of each established connection (state 01) in the kernel's table."""
+    remotes = (row[2].split(":") for row in map(str.split, table.splitlines()) if row[3] == "01")
+    return {
+        f"{socket.inet_ntoa(int(host, 16).to_bytes(4, sys.byteorder))}:{int(port, 16)}"
+        for host, port in remotes
+    }

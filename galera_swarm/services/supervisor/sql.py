@@ -1,0 +1,103 @@
+"""Sessions on the member's own server."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any
+
+import pymysql
+
+from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT, SESSION, is_from_server
+
+SqlError = pymysql.MySQLError
+#: These let a session work on a member that applies nothing, or has no quorum.
+DIRTY_READS = "wsrep_sync_wait = 0, wsrep_dirty_reads = ON"
+#: InnoDB lists its transactions in the system's time zone.
+_SETTINGS = f"{SESSION}, {DIRTY_READS}, time_zone = SYSTEM, wait_timeout = 31536000"
+_LACKS_PRIVILEGE = 1227
+
+
+@dataclass(frozen=True)
+class Login:
+    """An account, on the socket or on the extra port, which answers when clients have every connection."""
+
+    user: str
+    password: str = field(repr=False)
+    on_socket: bool = True
+
+
+def logins(root_password: str, monitor_password: str) -> list[Login]:
+    """Return the logins to try. Root may be locked or have a new password, and remote root may be removed.
+
+    The account mysql always works, but it can only see and close sessions.
+    """
+    administrators = [(user, on_socket) for on_socket in (True, False) for user in ("root", AGENT_USER)]
+    return [
+        *(Login(user, root_password, on_socket) for user, on_socket in administrators),
+        Login("mysql", monitor_password),
+    ]
+
+
+class Session:
+    """One thread's connection. It stays open, and so outlasts a full server or a new password."""
+
+    def __init__(self, socket: str, logins: Sequence[Login], seconds: float) -> None:
+        """seconds: the limit for each answer."""
+        self._socket, self._logins, self._seconds = socket, logins, seconds
+        self._connection: pymysql.Connection[Any] | None = None
+
+    def rows(self, statement: str) -> Sequence[tuple[Any, ...]]:
+        """Run a statement. Raises SqlError."""
+        try:
+            with self.open().cursor() as cursor:
+                cursor.execute(statement)
+                return cursor.fetchall()
+        except SqlError as exc:
+            if not is_refusal(exc) or exc.args[0] == _LACKS_PRIVILEGE:  # A better login may work by then.
+                self.close()
+            raise
+
+    def open(self) -> "pymysql.Connection[Any]":
+        """Return the connection. One that the server has closed meanwhile is replaced."""
+        if self._connection:
+            try:
+                self._connection.ping(reconnect=False)
+            except SqlError:
+                self.close()
+        self._connection = self._connection or self._log_in(self._logins)
+        return self._connection
+
+    def _log_in(self, logins: Sequence[Login]) -> "pymysql.Connection[Any]":
+        login, *others = logins
+        try:
+            connection = pymysql.connect(
+                unix_socket=self._socket if login.on_socket else None,
+                host="127.0.0.1",
+                port=EXTRA_PORT,
+                user=login.user,
+                password=login.password.encode(),
+                ssl_disabled=login.on_socket and login.user != AGENT_USER,
+                autocommit=True,
+                init_command=_SETTINGS,
+                connect_timeout=2,
+                read_timeout=self._seconds,
+                write_timeout=self._seconds,
+            )
+            connection.query("SHOW WARNINGS")  # With an expired password, only SET succeeds.
+        except SqlError as exc:
+            # Only MariaDB has the extra port.
+            if not others or (login.on_socket and not is_refusal(exc)):
+                raise
+            return self._log_in(others)
+        return connection
+
+    def close(self) -> None:
+        if self._connection:
+            with suppress(SqlError):
+                self._connection.close()
+        self._connection = None
+
+
+def is_refusal(error: SqlError) -> bool:
+    """Return whether the server has answered with this error."""
+    return bool(error.args) and is_from_server(error.args[0])

@@ -1,0 +1,28 @@
+"""Tells the server which load balancers may send a PROXY header (see `balancers.py`)."""
+
+from collections.abc import Callable
+from contextlib import closing
+
+from galera_swarm.services.supervisor.balancers import Balancers
+from galera_swarm.services.supervisor.run_files import RunFiles
+from galera_swarm.services.supervisor.sql import Session
+
+
+class ProxyTrust:
+    """It leaves the server's setting alone until a load balancer asks for trust."""
+
+    def __init__(self, files: RunFiles, balancers: Balancers, connect: Callable[[], Session]) -> None:
+        self._files, self._balancers, self._connect = files, balancers, connect
+        self._run = ""
+
+    def update(self) -> None:
+        """Raises SqlError."""
+        balancers, wanted = self._balancers, self._balancers.authenticated()
+        if not wanted and not balancers.trusted:
+            return
+        if (run := self._files.running_server()) != self._run:
+            self._run, balancers.trusted = run, frozenset()
+        if wanted != balancers.trusted and run and self._files.has("was_primary"):
+            with closing(self._connect()) as session:
+                session.rows(f"SET GLOBAL proxy_protocol_networks = '{','.join(sorted(wanted))}'")
+            balancers.trusted = wanted
