@@ -30,8 +30,6 @@ config:
     enabled: true
   galera-swarm:consul:
     enabled: true
-  galera-swarm:loadBalancer:
-    enabled: true
   galera-swarm:wordpress:
     enabled: true
     adminEmail: admin@sandbox.test

@@ -98,6 +98,7 @@ def _client_addresses(infra: Infrastructure) -> pulumi.Output[str]:
     """
     balancer, hosts = infra.settings.load_balancer, infra.hosts
     ports = [port for role, port in balancer.ports.items() if role != "stats" and balancer.enabled]
+    ports += infra.settings.config.writer_ports
     found = [(host, port) for host in hosts.values() for port in ports]
     found = found or [(hosts[member.server.name], member.port) for member in infra.settings.members]
     return pulumi.Output.concat(
@@ -114,7 +115,7 @@ def _agents_account(infra: Infrastructure, galera: Cluster) -> DatabaseUser:
 
     It keeps the old password while the members restart.
     """
-    port = infra.settings.database.port
+    port = infra.settings.member_port
     args = DatabaseUserArgs(
         members=[
             infra.hosts[member.server.name].ssh for member in infra.settings.members if member.port == port

@@ -52,14 +52,21 @@ def _server(server: Server) -> dict[str, Any]:
 
 
 def _database(settings: Settings, galera: Cluster, authority: pulumi.Input[str] | None) -> dict[str, Any]:
+    endpoints = galera.endpoints.apply(
+        lambda known: [
+            {**endpoint, "port": member.client_port, "memberPort": member.port}
+            for endpoint, member in zip(known, settings.members, strict=True)
+        ]
+    )
     return {
         "mode": settings.database.mode,
+        "writers": "one" if settings.config.is_single_writer else "all",
         "version": galera.version,
         "clusterName": settings.database.cluster_name,
         "clusterUuid": galera.cluster_uuid,
         "size": galera.size,
         "state": galera.state,
-        "endpoints": galera.endpoints,
+        "endpoints": endpoints,
         **({"authority": authority} if authority else {}),
         **({"ownCertificate": True} if settings.database.tls.certificate else {}),
     }

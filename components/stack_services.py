@@ -80,7 +80,7 @@ def _sql_objects(infra: Infrastructure, galera: Cluster) -> SqlObjects:
     settings = infra.settings
     # Only members on the main port, since these resources take a single port.
     member_servers = {
-        member.server.name for member in settings.members if member.port == settings.database.port
+        member.server.name for member in settings.members if member.port == settings.member_port
     }
     return SqlObjects(
         "sql",
@@ -89,7 +89,7 @@ def _sql_objects(infra: Infrastructure, galera: Cluster) -> SqlObjects:
             databases=settings.database.databases,
             users=settings.database.users,
             servers=[server.ssh for server in infra.servers if server.hostname in member_servers],
-            port=settings.database.port,
+            port=settings.member_port,
             root_password=galera.root_password,
             flavor=settings.database.flavor,
             deployed=settings.deployed,

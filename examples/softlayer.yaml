@@ -41,9 +41,6 @@ config:
         requireTls: true
         grants:
           - on: shop.*
-  # On every server: port 6446 for writes, 6447 for reads.
-  galera-swarm:loadBalancer:
-    enabled: true
   galera-swarm:backup:
     enabled: true
     # Without `to`, backups are on the system disks of db-1 and db-2. For backups that outlast all servers,

@@ -253,7 +253,7 @@ def declare_consul(infra: Infrastructure, galera: Cluster) -> Consul:
         member.server.name: DatabaseMember(
             name=member.name,
             cluster=settings.database.cluster_name,
-            port=member.port,
+            port=member.client_port,
             health_port=HEALTH_PORT,
         )
         for member in settings.members

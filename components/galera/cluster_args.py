@@ -28,6 +28,8 @@ class ClusterArgs:
     network.
     tls: the members' TLS setup; None without TLS.
     backed_up: whether agents beside the members take backups (services/backup).
+    proxied_from: the overlay subnet, in a run after which members see their clients at the load balancers'
+    addresses.
     """
 
     name: str
@@ -48,3 +50,4 @@ class ClusterArgs:
     monitor_password: pulumi.Input[str] | None = None
     tls: MemberTls | None = None
     backed_up: bool = False
+    proxied_from: str | None = None

@@ -19,7 +19,7 @@ from components.galera.places import MemberService
 from components.galera.timeouts import galera_environment
 from components.galera.tls import member_tls
 from components.infrastructure import Infrastructure
-from galera_swarm.settings import Settings, sizing
+from galera_swarm.settings import Settings, sizing, writers
 from galera_swarm.settings.binary_log import SERVER_ID_VARIABLE
 from galera_swarm.settings.existing import recorded_numbers
 from providers.galera import InitScripts
@@ -44,7 +44,7 @@ def declare_database(
         args = GaleraArgs(
             cluster=cluster,
             hosts=[infra.hosts[member.server.name] for member in settings.members],
-            port=settings.database.port,
+            port=settings.member_port,
             segments=segments_of_servers(settings),
             leaving=[
                 f"{cluster.name}-{number}"
@@ -68,6 +68,9 @@ def _cluster(infra: Infrastructure) -> ClusterArgs:
     settings, database = infra.settings, infra.settings.database
     recorded = {SERVER_ID_VARIABLE: str(settings.server_id)} if settings.server_id else {}
     timeouts = galera_environment(database, wan=bool(segments_of_servers(settings)))
+    role = {writers.WRITERS_VARIABLE: "one"} if settings.config.is_single_writer else {}
+    is_taken_over = writers.deployed(settings.deployed).members_must_release(settings.config)
+    hides_clients = is_taken_over and not settings.load_balancer.client_address
     return ClusterArgs(
         name=database.cluster_name,
         image=infra.pinned("database", database.effective_image),
@@ -77,7 +80,7 @@ def _cluster(infra: Infrastructure) -> ClusterArgs:
         network_id=infra.network.network_id,
         search_domains=infra.search_domains,
         my_cnf=settings.my_cnf,
-        options={**database.environment(), **_sizes(infra), **recorded, **timeouts},
+        options={**database.environment(), **_sizes(infra), **recorded, **timeouts, **role},
         memory_mb=database.memory_mb,
         init_scripts=_init_scripts(settings),
         absent=database.absent,
@@ -87,6 +90,7 @@ def _cluster(infra: Infrastructure) -> ClusterArgs:
         monitor_password=database.monitor_password.get_secret_value() if database.monitor_password else None,
         tls=member_tls(infra),
         backed_up=settings.backup.enabled,
+        proxied_from=settings.network.subnet if hides_clients else None,
     )
 
 

@@ -99,6 +99,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
     version: pulumi.Output[str]
     endpoints: pulumi.Output[list[dict[str, object]]]
     synced: list[SyncedMember]
+    prepared: list[pulumi.Resource]
     services: dict[str, SwarmService]
     image: pulumi.Input[str]
 
@@ -133,7 +134,8 @@ class HomogeneousGalera(pulumi.ComponentResource):
         hosts, tls = [place.host for place in self._places], args.cluster.tls
         certificates = self._with_etcd_certificate(tls).write_to(hosts, self) if tls else []
         python = install_python(args.cluster.python_image, hosts, self)
-        self._add_members([*self._steady_engines([root, validated]), *certificates, *python])
+        self.prepared = [root, validated]
+        self._add_members([*self._steady_engines(self.prepared), *certificates, *python])
         last = self.synced[-1]
         self.size, self.state, self.version = cluster_size(self.synced), last.state, last.version
         self.endpoints = pulumi.Output.all(*[place.host.private_ip for place in self._places]).apply(

@@ -39,7 +39,7 @@ HEALTH_PORT = 9200
 
 @dataclass(frozen=True, kw_only=True)
 class GaleraArgs:
-    """The settings of an ordered cluster. hosts: one per member, in order. port: the SQL port on each host.
+    """The settings of an ordered cluster. hosts: one per member, in order. port: the members' own SQL port.
 
     segments: the Galera segment of each host by its name; empty in one datacenter.
     leaving: members that this run removes at its end. Nothing waits for them, since they may be dead.
@@ -64,11 +64,13 @@ class Galera(pulumi.ComponentResource):
     state: pulumi.Output[str]
     version: pulumi.Output[str]
     endpoints: pulumi.Output[list[dict[str, object]]]
-    """One of `{member, host, port}` for each member, on the private network."""
+    """One of `{member, host, port}` for each member: its own port, on the private network."""
     services: dict[str, SwarmService]
     """The members' services by their names in the swarm."""
     synced: list[SyncedMember]
     """The readiness checks, in the order of the members."""
+    prepared: list[pulumi.Resource]
+    """What precedes any change of a member: the validation, and a new password of root."""
     image: pulumi.Input[str]
     files: list[SwarmFile]
     """The members' configs and secrets, for containers that need the same ones."""
@@ -94,13 +96,14 @@ class Galera(pulumi.ComponentResource):
             ),
             pulumi.ResourceOptions(parent=self),
         )
+        self.prepared = [root, validated]
         gone = {index for index in range(len(args.hosts)) if self._member(index) in args.cluster.absent}
         turns = Turns(len(args.hosts), validated.writer.apply(self._index), gone)
         service_ids: dict[int, pulumi.Output[str]] = {}
         tls = args.cluster.tls
         for index in range(len(args.hosts)):
             ahead = turns.ahead(index, self.synced)
-            engine = self._engine(index, [root, validated, ahead])
+            engine = self._engine(index, [*self.prepared, ahead])
             tls_files = tls.write_to([args.hosts[index]], self) if tls else []
             needed = [
                 engine,

@@ -40,6 +40,10 @@ def tried(
             absent=cluster.absent,
             backed_up=cluster.backed_up,
             tls=cluster.tls.restart_settings if cluster.tls else WITHOUT_TLS,
+            proxied_from=cluster.proxied_from,
+            accounts=[[*account] for account in cluster.init_scripts.accounts]
+            if cluster.proxied_from
+            else None,
         ),
         pulumi.ResourceOptions(parent=parent),
     )

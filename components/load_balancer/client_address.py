@@ -7,8 +7,10 @@ header only from an address whose health checks carry a hash of that address and
 
 import hashlib
 
+from galera_swarm.settings.writers import BALANCER_VARIABLE
+
 #: Holds a load balancer's number, which is sent as the client's port, so that members can find its sessions.
-NUMBER_VARIABLE = "GALERA_BALANCER"
+NUMBER_VARIABLE = BALANCER_VARIABLE
 AWAIT_TRUST = "/opt/galera-swarm/trust.lua"
 
 #: For `http-check send`. The hash is valid only for this container's address, so a copy is useless elsewhere.

@@ -1,7 +1,8 @@
-"""HAProxy on every server, with one port for the writer and one for all Synced members.
+"""HAProxy on every server, with one port for the writer and one for the readers.
 
 Each server has its own pinned service, so that a change rolls from server to server, and continues only once
 SQL works through both ports of the previous one.
+`_order` has the exceptions, for a run that moves `database.port`.
 """
 
 import functools
@@ -31,6 +32,7 @@ from components.load_balancer.config import (
 from components.load_balancer.virtual_ip import declare_virtual_ip
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import Health, Port, SwarmService, SwarmServiceArgs
+from galera_swarm.settings import Settings, writers
 from galera_swarm.settings.model.load_balancer import ALIAS
 from galera_swarm.settings.my_cnf import longest_idle_seconds
 from providers.load_balancer import ServingBalancer, ServingBalancerArgs
@@ -57,6 +59,8 @@ class LoadBalancerArgs:
     segments: the Galera segment of each host by its name; empty in one datacenter.
     exchange_token: the members' token, from which the token for passing client addresses is derived.
     is_new: none is deployed yet, so they start together.
+    after: what each waits for. released_by: by server, what a load balancer waits for in place of `after` and
+    of the previous one.
     """
 
     image: pulumi.Input[str]
@@ -75,6 +79,8 @@ class LoadBalancerArgs:
     segments: Mapping[str, int] = field(default_factory=dict)
     exchange_token: pulumi.Input[str] = ""
     is_new: bool = False
+    after: Sequence[pulumi.Resource] = ()
+    released_by: Mapping[str, pulumi.Resource] = field(default_factory=dict)
 
 
 class LoadBalancer(pulumi.ComponentResource):
@@ -87,7 +93,7 @@ class LoadBalancer(pulumi.ComponentResource):
     serving: list[ServingBalancer]
     """The readiness checks, in the order of the servers."""
     restarted: list[ServingBalancer]
-    """The last check of a rolling restart, for other services to wait for; empty in a new stack. A restarting
+    """The checks of a rolling restart, for other services to wait for; empty in a new stack. A restarting
     load balancer's port stays closed much longer while Docker starts other containers.
     """
 
@@ -98,10 +104,12 @@ class LoadBalancer(pulumi.ComponentResource):
         self._files = self._container_files()
         self.serving = []
         for host in args.hosts:
-            before = [] if args.is_new else self.serving[-1:]
+            before = [*args.after, *([] if args.is_new else self.serving[-1:])]
+            if host.hostname in args.released_by:
+                before = [args.released_by[host.hostname]]
             service = self._service(host.number, host, before)
             self.serving.append(self._readiness_check(f"{name}-{host.number}", host, service, before))
-        self.restarted = [] if args.is_new else self.serving[-1:]
+        self.restarted = [] if args.is_new else [*self.serving]
         self.endpoints = pulumi.Output.all(*[host.private_ip for host in args.hosts]).apply(
             lambda addresses: {
                 role: [
@@ -127,7 +135,12 @@ class LoadBalancer(pulumi.ComponentResource):
         child = pulumi.ResourceOptions(parent=self)
         args = self._args
         secret = self.stats_password.apply(
-            functools.partial(statistics_page, metrics=args.metrics, health=args.health)
+            functools.partial(
+                statistics_page,
+                metrics=args.metrics,
+                health=args.health,
+                single_writer=args.plan.is_single_writer,
+            )
         )
         if args.plan.client_address:
             token = pulumi.Output.secret(args.exchange_token).apply(client_address.secret_section)
@@ -164,6 +177,7 @@ class LoadBalancer(pulumi.ComponentResource):
         numbered = {client_address.NUMBER_VARIABLE: str(number)} if args.plan.client_address else {}
         inside = {"writer": WRITER_PORT, "reader": READER_PORT, "stats": STATS_PORT}
         ports = [Port(target=inside[role], published=port) for role, port in args.ports.items()]
+        ports += [Port(target=target, published=port) for target, port in args.plan.database_targets.items()]
         if args.site_port is not None:
             ports.append(Port(target=SITE_PORT, published=args.site_port))
         return SwarmService(
@@ -219,15 +233,33 @@ def programs(plan: BalancerPlan) -> dict[str, str]:
     return texts
 
 
+def _order(settings: Settings, galera: Cluster) -> tuple[list[pulumi.Resource], dict[str, pulumi.Resource]]:
+    """Return `after` and `released_by` of `LoadBalancerArgs`.
+
+    The load balancers follow the members, which their readiness checks query, unless the members wait for a
+    port of theirs. When they take the members' port, each follows only its own server's member, or the port
+    would be closed on all servers at the end of the rolling restart. In mode `homogeneous` Swarm chooses the
+    order of the members, so no check marks the turn of one.
+    """
+    deployed = writers.deployed(settings.deployed)
+    if deployed.balancers_must_release(settings.config):
+        return galera.prepared, {}
+    if deployed.members_must_release(settings.config) and settings.database.mode == "ordered":
+        servers = [member.server.name for member in settings.members]
+        return [galera], dict(zip(servers, galera.synced, strict=True))
+    return [galera], {}
+
+
 def declare_load_balancer(
     infra: Infrastructure, galera: Cluster, site: SitePlan | None = None
 ) -> LoadBalancer:
-    """Declare the load balancers. They come after the members, which their readiness checks query.
+    """Declare the load balancers.
 
     site: the web site to serve on every server, if any.
     """
     settings, balancer = infra.settings, infra.settings.load_balancer
     database, segments = settings.database, segments_of_servers(settings)
+    after, released_by = _order(settings, galera)
     balancing = LoadBalancer(
         "load-balancer",
         LoadBalancerArgs(
@@ -247,6 +279,7 @@ def declare_load_balancer(
                 client_address=balancer.client_address,
                 tolerant=database.failure_detection != "fast",
                 idle_seconds=0 if database.auto_size is False else longest_idle_seconds(database.my_cnf),
+                database_ports=settings.config.writer_ports,
             ),
             site_port=settings.wordpress.port if site else None,
             ports=dict(balancer.ports.items()),
@@ -258,8 +291,10 @@ def declare_load_balancer(
             segments=segments,
             exchange_token=galera.exchange_token,
             is_new=settings.lacks(_TYPE),
+            after=after,
+            released_by=released_by,
         ),
-        pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[galera])),
+        pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=galera.prepared)),
     )
     extra = {"statsUser": STATS_USER}
     if balancer.address:

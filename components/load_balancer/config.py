@@ -1,6 +1,7 @@
 """Renders HAProxy's configuration. The text is deterministic, so unchanged settings restart nothing.
 
-The writer port leads to the one database member that takes writes, and the reader port to all Synced ones.
+The writer port leads to the one database member that takes writes, and the reader port to all Synced ones,
+or in a single-writer stack to the read-only ones.
 The "site" is the optional WordPress. A "slot" is a server entry that gets its address at run time.
 """
 
@@ -14,6 +15,10 @@ from galera_swarm.settings.release_series import is_later
 WRITER_PORT, READER_PORT, STATS_PORT, SITE_PORT = 6446, 6447, 8404, 8080
 #: The writer port's second number, for containers whose image has no setting for the port. Never published.
 USUAL_PORT = 3306
+#: The first of the writer port's numbers that are published as `database.port` and as the groups' ports.
+#: Swarm publishes each port of a container only once, and a published 3306 marks a member
+#: (providers/galera/sql.py).
+FIRST_DATABASE_PORT = 6500
 #: The port on which each member reports whether it can serve clients.
 HEALTH_PORT = 9200
 #: Health check paths of a site replica: a page that needs the database, and a cheap static file.
@@ -41,6 +46,8 @@ _HEALTH = """\
     monitor-uri /health
     monitor fail if { nbsrv(reader) eq 0 }
 """
+#: In a single-writer stack, the writer is not among the readers.
+_HEALTH_WITH_WRITER = _HEALTH.rstrip() + " { nbsrv(writer) eq 0 }\n"
 #: A starting load balancer listens before it knows a member, and would close these clients' connections.
 _AWAIT_READER = """\
     tcp-request inspect-delay 1s
@@ -72,6 +79,7 @@ class BalancerPlan:
     wan: whether the members are in several datacenters. client_address: as `loadBalancer.clientAddress`.
     tolerant: `database.failureDetection` is not `fast`.
     idle_seconds: how long the members keep an idle connection, if configured.
+    database_ports: `database.port` and the groups' ports in a single-writer stack; otherwise empty.
     """
 
     members_name: str
@@ -84,6 +92,16 @@ class BalancerPlan:
     client_address: bool = False
     tolerant: bool = False
     idle_seconds: int = 0
+    database_ports: tuple[int, ...] = ()
+
+    @property
+    def is_single_writer(self) -> bool:
+        return bool(self.database_ports)
+
+    @property
+    def database_targets(self) -> dict[int, int]:
+        """Return each of `database_ports` by its number inside the container."""
+        return dict(enumerate(self.database_ports, FIRST_DATABASE_PORT))
 
 
 def configuration(plan: BalancerPlan) -> str:
@@ -103,7 +121,9 @@ def places(count: int) -> int:
     return 3 * STEP * math.ceil(count / STEP)
 
 
-def statistics_page(password: str, *, metrics: bool = False, health: bool = False) -> str:
+def statistics_page(
+    password: str, *, metrics: bool = False, health: bool = False, single_writer: bool = False
+) -> str:
     """Return the statistics frontend: our page (services/load_balancer/members.lua), with HAProxy's own
     behind it.
 
@@ -111,6 +131,7 @@ def statistics_page(password: str, *, metrics: bool = False, health: bool = Fals
     that no load balancer restarts.
     Builds of HAProxy without Lua show only its own page.
     """
+    monitor = _HEALTH_WITH_WRITER if single_writer else _HEALTH
     return f"""\
 userlist statistics
     user {STATS_USER} insecure-password {password}
@@ -124,7 +145,7 @@ frontend statistics
     bind :{STATS_PORT}
     mode http
     timeout client 10s
-{_HEALTH if health else ""}    http-request auth realm galera-swarm unless {{ http_auth(statistics) }}
+{monitor if health else ""}    http-request auth realm galera-swarm unless {{ http_auth(statistics) }}
 .if feature(LUA)
     http-request use-service lua.members if {{ path / }}
 .endif
@@ -225,10 +246,11 @@ def _writer(plan: BalancerPlan) -> str:
     rules, header = client_address.additions(plan.client_address)
     delay = "" if rules else "    tcp-request inspect-delay 13s\n"
     failing = "fastinter 1s fall 4" if plan.wan or plan.tolerant else "fastinter 250ms fall 2"
+    binds = "".join(f"\n    bind :{port}" for port in plan.database_targets)
     return f"""\
 listen writer
     bind :{WRITER_PORT}
-    bind :{USUAL_PORT}
+    bind :{USUAL_PORT}{binds}
     timeout client-fin 100ms
 {rules}.if feature(LUA)
 {delay}    tcp-request content lua.await_writer
@@ -248,13 +270,18 @@ listen writer
 def _reader(plan: BalancerPlan) -> str:
     """Return the proxy for readers.
 
-    A consistent hash moves only the clients of a member that leaves or returns.
+    A consistent hash moves only the clients of a member that leaves or returns. In a single-writer stack the
+    writer answers `/reader` with 404. It gets the readers only while no other member serves, and they then
+    pass the writer section's rules too, so they wait during a handover.
     """
     balance = "source\n    hash-type consistent" if plan.reader_balance == "source" else "leastconn"
     rules, header = client_address.additions(plan.client_address)
     # Not for the images that earlier releases chose, since another configuration restarts running stacks.
-    if not rules and is_later(plan.image, "haproxy:3.1.99"):
+    if not rules and (plan.is_single_writer or is_later(plan.image, "haproxy:3.1.99")):
         rules = _AWAIT_READER
+    if plan.is_single_writer:
+        rules += "    use_backend writer if { nbsrv(reader) eq 0 }\n"
+    path = "/reader" if plan.is_single_writer else "/"
     pace = f"inter 1s fastinter 300ms fall {3 if plan.wan or plan.tolerant else 2} rise 1"
     return f"""\
 listen reader
@@ -262,7 +289,7 @@ listen reader
     timeout client-fin 100ms
 {rules}    balance {balance}
     option httpchk
-    http-check send meth GET uri / ver HTTP/1.1 hdr Host load-balancer{header}
+    http-check send meth GET uri {path} ver HTTP/1.1 hdr Host load-balancer{header}
     http-check disable-on-404
 {_members(plan, pace, _nearby_first(plan) if plan.wan else "")}
 """

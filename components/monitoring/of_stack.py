@@ -161,14 +161,14 @@ def _aerospike_nodes(infra: Infrastructure) -> list[Target]:
 
 def _account(infra: Infrastructure, galera: Cluster) -> pulumi.Output[str]:
     """Declare the exporter's account. Only query statistics need a grant; status and variables do not."""
-    database = infra.settings.database
+    database, port = infra.settings.database, infra.settings.member_port
     password = made_password("monitoring-account-password", pulumi.ResourceOptions(parent=galera))
-    member_servers = {member.server.name for member in infra.settings.members if member.port == database.port}
+    member_servers = {member.server.name for member in infra.settings.members if member.port == port}
     DatabaseUser(
         "monitoring-account",
         DatabaseUserArgs(
             members=[host.ssh for name, host in infra.hosts.items() if name in member_servers],
-            port=database.port,
+            port=port,
             root_password=galera.root_password,
             user=ACCOUNT,
             password=password,

@@ -273,7 +273,7 @@ def _database_of(infra: Infrastructure, galera: Cluster) -> SqlObjects:
                 )
             ],
             servers=[server.ssh for server in infra.servers[: len(settings.members)]],
-            port=settings.database.port,
+            port=settings.member_port,
             root_password=galera.root_password,
             flavor=settings.database.flavor,
         ),

@@ -89,6 +89,13 @@ _RESTART = (
     ),
     _rule(
         Effect.RESTART,
+        "Rolling restart of the members and load balancers, in which `database.port` moves between them. Load"
+        " balancers that hold this port can be switched off only after a run with `database.writers: all`.",
+        "database: writers",
+        "loadBalancer: enabled",
+    ),
+    _rule(
+        Effect.RESTART,
         "Members and load balancers restart if their [segment](../how-to/datacenters.md#what-changes)"
         " changes.",
         "database: datacenterAware",
@@ -121,7 +128,7 @@ _RESTART = (
         "etcd: clientPort peerPort quotaMb compactionHours memoryMb",
         "consul: recursors ports.dns ports.http ports.https ports.rpc ports.gossip",
         "aerospike: image agentImage port memoryMb discoverySeconds namespaces[].replicationFactor",
-        "loadBalancer: enabled image writerPort readerPort statsPort virtualIp readerBalance clientAddress",
+        "loadBalancer: image writerPort readerPort statsPort virtualIp readerBalance clientAddress",
         "loadBalancer: maxConnections statsPassword",
     ),
     _rule(

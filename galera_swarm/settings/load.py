@@ -23,6 +23,7 @@ from galera_swarm.settings import (
     site_privileges,
     sizing,
     spread,
+    writers,
 )
 from galera_swarm.settings.checks import Check
 from galera_swarm.settings.checks.backup import UNSEEN_PASSWORD
@@ -80,6 +81,7 @@ def load(
         fast=failure_detection.runs_fast(deployed),  # whether `database.failureDetection` is `fast`
         in_group=spread.deployed(deployed),
         bootstrapped=running.is_bootstrapped(deployed),
+        ports=writers.deployed(deployed),
     )
     if isinstance(parsed, list):  # the problems, instead of `Settings`
         raise pulumi.RunError(report(stack, [problem for problem in parsed if problem.severity == "error"]))

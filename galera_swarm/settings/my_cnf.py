@@ -46,6 +46,8 @@ OWNED_WITH_MEMBERS_TLS: Final = dict.fromkeys(
 
 OWNED_WITH_CLIENT_ADDRESS: Final = {"proxy_protocol_networks": "loadBalancer.clientAddress sets it"}
 
+OWNED_WITH_ONE_WRITER: Final = {"read_only": "database.writers: one sets it on every member but the writer"}
+
 #: Options that belong to galera-swarm beside those that begin with `wsrep_`.
 OWNED: Final[dict[str, str]] = {
     **dict.fromkeys(

@@ -21,6 +21,7 @@ from galera_swarm.settings import (
     site_privileges,
     sizing,
     spread,
+    writers,
 )
 from galera_swarm.settings.model import Settings, StackConfig
 from galera_swarm.settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
@@ -46,6 +47,7 @@ def parse(
     bootstrapped: bool = False,
     privileges: Sequence[str] = (),
     in_group: Mapping[str, bool] | None = None,
+    ports: writers.Deployed | None = None,
     today: date | None = None,
 ) -> Settings | list[Problem]:
     """Validate a whole configuration, reading nothing but the files that it names.
@@ -59,12 +61,14 @@ def parse(
     existing servers, WordPress's `privileges`, and whether members run without segments (`unaware`) or
     derived sizes (`fixed`), or with `fast` failure detection, and whether the cluster is `bootstrapped`.
     in_group: whether each ordered server is in a placement group (`spread.py`).
+    ports: who publishes the SQL ports (`writers.py`).
     """
     given, encrypted = _plain_values(raw)
     from_environment = _take_credentials(given, environ or {}, encrypted)
     shape = read_shape(given)
-    config = spread.settled(shape.config, in_group or {})
-    config, kept = running.kept(existing.in_order(config, records or {}), images or {})
+    ports = ports or writers.Deployed()
+    config = existing.in_order(spread.settled(shape.config, in_group or {}), records or {})
+    config, kept = running.kept(writers.settled(config, ports), images or {})
     config, without_tls = default_tls.settled(running.kept_in_place(config, prometheus), tls)
     config = sizing.kept(datacenters.kept(config, unaware=unaware), fixed=fixed)
     config = failure_detection.kept(config, fast=fast)
@@ -81,6 +85,7 @@ def parse(
         listed=shape.config.servers.existing or (),
         given_server_keys=frozenset(shape.config.servers.model_fields_set),
         records=records or {},
+        deployed=ports,
         today=today or date.today(),
     )
     context, obstacles = default_backup.settled(
@@ -90,9 +95,6 @@ def parse(
     if any(problem.severity == "error" for problem in problems):
         return problems
     note = running.upgrade_note(kept, without_tls)
-    written = shape.config.model_dump(by_alias=True, exclude_unset=True)
-    if context.config.backup.enabled:  # so that a preview names it, also where the default switches it on
-        written.setdefault("backup", {})["enabled"] = True
     return Settings(
         stack=stack,
         root=root,
@@ -100,8 +102,22 @@ def parse(
         warnings=tuple(problems),
         note=note,
         records=records or {},
-        given=changes.record(written, secret_keys or ()),
+        given=changes.record(_recorded_keys(shape.config, context.config), secret_keys or ()),
     )
+
+
+def _recorded_keys(written: StackConfig, config: StackConfig) -> dict[str, Any]:
+    """Return the keys that are set, and the defaults that change a running stack, so a preview names them."""
+    keys = written.model_dump(by_alias=True, exclude_unset=True)
+    for section, key, value in (
+        ("backup", "enabled", config.backup.enabled),
+        ("database", "writers", config.is_single_writer and "one"),
+        ("loadBalancer", "enabled", config.load_balancer.enabled),
+        ("loadBalancer", "clientAddress", config.load_balancer.client_address),
+    ):
+        if value:
+            keys.setdefault(section, {})[key] = value
+    return keys
 
 
 def _problems(

@@ -43,6 +43,7 @@ def public_sql_ports(config: StackConfig) -> list[int]:
     if servers.private_only:
         return []
     ports = {database.port, *(group.port for group in database.groups)}
+    ports |= {config.own_port(port) for port in ports}
     if balancer.enabled:
         ports |= {balancer.writer_port, balancer.reader_port}
     # Existing servers may have a firewall of their own.
@@ -56,9 +57,10 @@ def ports_of(config: StackConfig, server: str) -> list[OpenPort]:
     found = swarm_ports(config)
     # The first service has the main members, and each further one is an item of `database.groups`.
     for index, (_, port, servers) in enumerate(member_services(config)):
+        key = f"database.groups[{index - 1}].port" if index else "database.port"
+        found += [OpenPort(number=port, key=key)] if config.is_single_writer else []
         if server in servers:
-            key = f"database.groups[{index - 1}].port" if index else "database.port"
-            found.append(OpenPort(number=port, key=key))
+            found.append(OpenPort(number=config.own_port(port), key=key))
             found += [OpenPort(number=_HEALTH_PORT)] if config.consul.enabled and not index else []
     names = config.servers.names
     for section, service in config.services.items():

@@ -20,6 +20,7 @@ from galera_swarm.settings import (
     sizing,
     spread,
     stack_file,
+    writers,
 )
 from galera_swarm.settings.backup_scope import outside_backups
 from galera_swarm.settings.model import Settings
@@ -82,6 +83,7 @@ def checked(
         fast=failure_detection.runs_fast(deployed or ()),
         in_group=spread.deployed(deployed or ()),
         bootstrapped=running.is_bootstrapped(deployed or ()),
+        ports=writers.deployed(deployed or ()),
     )
     problems = outcome if isinstance(outcome, list) else list(outcome.warnings)
     for problem in problems:

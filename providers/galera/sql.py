@@ -1,5 +1,6 @@
 """Runs SQL on a member through an SSH channel to its server, so that no SQL port has to be public."""
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, cast
@@ -30,6 +31,10 @@ _RELAY = (
     'exec docker exec -i "$(docker ps -q --filter publish={port} | head -n 1)"'
     " socat - UNIX-CONNECT:/run/mysqld/mysqld.sock"
 )
+#: As `OWN_PORT_OFFSET` in settings/model, which providers may not import.
+_PORT_OFFSET = 10000
+#: Lists the ports of the swarm's containers, as in `0.0.0.0:13306->3306/tcp`.
+_PUBLISHED = "docker ps --filter label=com.docker.swarm.service.name --format '{{.Ports}}'"
 #: MariaDB's error for a wrong user or password.
 ACCESS_DENIED = 1045
 #: Too many connections, not ready for queries (WSREP), shutting down, and the client's connection errors.
@@ -96,6 +101,23 @@ def sql(
             connection._force_close()  # type: ignore[attr-defined]
 
 
+def member_port(server: Session, port: int) -> int:
+    """Return the port that the member which has or had `port` publishes on this server now.
+
+    A change of `database.writers` moves it. Some resources run before that restart, and a refresh or a
+    deletion gets the port of an earlier run. Raises NoSqlError if only a load balancer is at the port.
+    """
+    listed = server.run(_PUBLISHED, timeout_seconds=SQL_SECONDS).stdout
+    targets = {int(published): target for published, target in re.findall(r":(\d+)->(\d+)/tcp", listed)}
+    for candidate in (port, port + _PORT_OFFSET, port - _PORT_OFFSET):
+        if targets.get(candidate) == "3306":
+            return candidate
+    if port in targets:
+        message = f"SQL on {server.name}:{port} does not answer: no member runs there"
+        raise NoSqlError(message)
+    return port
+
+
 def is_read_only(connection: SqlConnection) -> bool:
     """Return whether the whole cluster is read-only (services/galera/server/read_only.sh)."""
     return bool(rows(connection, "SHOW TABLES FROM mysql LIKE 'galera_swarm_read_only'"))
@@ -146,7 +168,7 @@ def any_member(props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterato
     because Pulumi passes them the last recorded state, and the password may have changed in the same run.
     Raises GaleraError, with each member's reason, if none is ready.
     """
-    port, password = whole(props, "port"), str(props["root_password"])
+    password = str(props["root_password"])
     reasons: list[str] = []
     for ssh in props["members"]:
         target = Target.from_inputs(ssh)
@@ -156,7 +178,7 @@ def any_member(props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterato
                 connect(target, deadline_seconds=MEMBER_PATIENCE_SECONDS) as server,
                 sql(
                     server,
-                    port,
+                    port := member_port(server, whole(props, "port")),
                     _accepted_password(server, port, password) if or_its_own else password,
                     writes=True,
                 ) as connection,

@@ -11,7 +11,7 @@ from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 from providers.arguments import all_but, inputs_of, props_of
 from providers.galera.errors import GaleraError
 from providers.galera.member_view import SqlView, sql_view
-from providers.galera.sql import sql
+from providers.galera.sql import member_port, sql
 from providers.galera.synced_wait import SyncedWait
 from providers.patience import DATA_SECONDS
 from providers.ssh import SshError, SshInputs, Target, connect
@@ -33,7 +33,7 @@ class SyncedMemberArgs:
     ssh: the member's server.
     manager_ssh: a swarm manager, or several that are tried in this order.
     member: the member's name. service: its service in the swarm.
-    port: its SQL port on its own server (127.0.0.1).
+    port: its own SQL port on its own server (127.0.0.1).
     cluster_name: the value of the label `galera-swarm.cluster` on all member services.
     cluster_uuid: the UUID from the initial bootstrap, None before it. Any other UUID is an error.
     password: the root password; a secret.
@@ -85,7 +85,7 @@ class SyncedMemberProvider(StatelessProvider):
                 connect(
                     Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_PATIENCE_SECONDS
                 ) as server,
-                sql(server, whole(props, "port"), str(props["password"])) as connection,
+                sql(server, member_port(server, whole(props, "port")), str(props["password"])) as connection,
             ):
                 seen = _outputs(sql_view(connection))
         except SshError, GaleraError:

@@ -1,8 +1,8 @@
 """Validates the members' image and configuration before any member receives them.
 
 It also refuses an unsupported change of version, a change of TLS while a member is unreachable, and a change
-that would leave tables unwritable. Before an upgrade to a newer release series, it makes sure that there is a
-backup.
+that would leave tables unwritable or lock accounts out. Before an upgrade to a newer release series, it makes
+sure that there is a backup.
 """
 
 import sys
@@ -18,6 +18,7 @@ from providers.galera.backup_first import ensure_backup
 from providers.galera.birth_provider import MemberVolume
 from providers.galera.copied_roles import require_no_copied_roles
 from providers.galera.errors import GaleraError
+from providers.galera.host_accounts import require_no_host_accounts
 from providers.galera.local_tables import require_innodb
 from providers.galera.running_members import member_run, member_runs
 from providers.galera.trial import NotTriedError, Verdict, tried_on
@@ -42,6 +43,8 @@ class TriedConfigurationArgs:
     past: long-term releases that an upgrade may skip. absent: permanently lost members.
     backed_up: whether the members have backup agents.
     tls: the TLS modes, by the keys of `database.tls`. Changing them restarts the members.
+    proxied_from: the subnet from which clients arrive after this run, if that changes.
+    accounts: in such a run, the user and host of each declared account.
     """
 
     members: Sequence[MemberVolume]
@@ -53,13 +56,15 @@ class TriedConfigurationArgs:
     absent: Sequence[str] = ()
     backed_up: bool = False
     tls: Mapping[str, str] = field(default_factory=lambda: dict(WITHOUT_TLS))
+    proxied_from: str | None = None
+    accounts: Sequence[Sequence[str]] | None = None
 
 
 class TriedConfigurationProvider(StatelessProvider):
     """Repeats the validation whenever something that affects the configuration has changed."""
 
     INPUTS: ClassVar = inputs_of(TriedConfigurationArgs)
-    COMPARED: ClassVar = all_but(INPUTS, "members", "past", "absent", "backed_up")
+    COMPARED: ClassVar = all_but(INPUTS, "members", "past", "absent", "backed_up", "proxied_from", "accounts")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         """Validate. Raises GaleraError if the change is refused, or if no server could validate it."""
@@ -69,12 +74,15 @@ class TriedConfigurationProvider(StatelessProvider):
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
         """Treat a state from before TLS support as one without TLS.
 
-        Tables that are not InnoDB and copied roles are refused here, so that a preview already stops the run.
+        Tables that are not InnoDB, copied roles and accounts that would be locked out are refused here, so
+        that a preview already stops the run.
         """
         may_change_mode = any(changed(_olds.get(key), _news.get(key)) for key in ("scripts", "my_cnf"))
         if may_change_mode and not holds_unknown([_news["members"], _news["my_cnf"]]):
             require_innodb(_news)
             require_no_copied_roles(_news)
+        if _news.get("proxied_from") and not holds_unknown(_news["members"]):
+            require_no_host_accounts(_news)
         return super().diff(_id, {"tls": WITHOUT_TLS, **_olds}, _news)
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
@@ -117,6 +125,8 @@ def _validate(
         raise GaleraError(_refusal_message(verdict, image, str(props["my_cnf"]), members))
     if may_be_new and members:  # otherwise `diff` has checked
         require_innodb(props)
+        if props.get("proxied_from"):
+            require_no_host_accounts(props)
     if verdict.words:
         print(f"warning: the server of {image} starts, but logs: {verdict.words}", file=sys.stderr)
     ensure_backup(props["members"], members, image, verdict.release, has_agents=has_agents)

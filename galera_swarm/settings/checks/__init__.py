@@ -32,6 +32,7 @@ from galera_swarm.settings.checks import (
     swarm,
     tls,
     wordpress,
+    writers,
 )
 from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.problems import Problem, covers
@@ -56,6 +57,7 @@ TABLE: tuple[Check, ...] = (
     *accounts.CHECKS,
     *etcd.CHECKS,
     *load_balancer.CHECKS,
+    *writers.CHECKS,
     *aerospike.CHECKS,
     *wordpress.CHECKS,
     *homogeneous.CHECKS,

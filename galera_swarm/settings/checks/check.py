@@ -13,6 +13,7 @@ from galera_swarm.settings.existing import Records
 from galera_swarm.settings.model import StackConfig
 from galera_swarm.settings.model.existing import ExistingServer
 from galera_swarm.settings.problems import Problem
+from galera_swarm.settings.writers import Deployed
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -38,6 +39,8 @@ class Context:
     given_server_keys: frozenset[str] = frozenset()
     #: What the stack has recorded of existing servers.
     records: Records = field(default_factory=dict)
+    #: Who publishes the SQL ports now.
+    deployed: Deployed = field(default_factory=Deployed)
     today: date = field(default_factory=date.today)
 
 

@@ -107,6 +107,7 @@ def option_file(context: Context) -> Iterator[Problem]:
         **flavor.owned,
         **logs.owned(database),
         **(my_cnf.OWNED_WITH_CLIENT_ADDRESS if context.config.load_balancer.client_address else {}),
+        **(my_cnf.OWNED_WITH_ONE_WRITER if context.config.is_single_writer else {}),
         **(my_cnf.OWNED_WITH_TLS if tls.clients != "none" else {}),
         **(my_cnf.OWNED_WITH_MEMBERS_TLS if tls.members != "none" else {}),
     }

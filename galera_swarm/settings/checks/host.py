@@ -184,6 +184,9 @@ def public_ports(context: Context) -> Iterator[Problem]:
             yield Problem(key=key, value=value, text="is SSH's, which always stays open; remove the entry")
         elif entry.port in own and not own[entry.port].for_clients:
             yield Problem(key=key, value=value, text="is only for the swarm's servers; remove the entry")
+        elif entry.port in map(config.own_port, config.writer_ports):
+            text = f"is a member's own port, which is never public; open {config.database.port} instead"
+            yield Problem(key=key, value=value, text=text)
         elif config.servers.private_only:
             text = "has no effect: the servers have no public interface (servers.privateOnly)"
             yield Problem(key=key, value=value, text=text, severity="warning")

@@ -65,11 +65,23 @@ def _ports_of(section: str) -> Check:
                     text = f"is the port of {taken[port]}; choose another one"
                     yield Problem(key=key, value=show(port), text=text)
                 taken.setdefault(port, key)
+            if owner == "database" and context.config.is_single_writer:
+                moved = [*_own_ports(context.config, ports, taken)]
+                yield from moved if owner == section else ()
             if owner == section:
                 return
 
     before = list(_READ)[: list(_READ).index(section) + 1]
     return Check(reads=("swarm.dataPathPort", *(key for name in before for key in _READ[name])), find=find)
+
+
+def _own_ports(config: StackConfig, ports: dict[str, int], taken: dict[int, str]) -> Iterator[Problem]:
+    """Add the members' own ports of a single-writer stack to `taken`, and report those that are in it."""
+    for port, key in {port: key for key, port in reversed(ports.items())}.items():
+        if (own := config.own_port(port)) in taken:
+            text = f"gives the members port {own}, which is the port of {taken[own]}; choose another one"
+            yield Problem(key=key, value=show(port), text=text)
+        taken.setdefault(own, f"the members, which follows from {key}")
 
 
 def names(context: Context) -> Iterator[Problem]:

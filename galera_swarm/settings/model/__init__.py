@@ -35,6 +35,9 @@ FALLBACK_BUFFER_POOL_MB = 512
 #: The default buffer pool is a multiple of this, the size in which InnoDB grows it, in MB.
 BUFFER_POOL_STEP_MB = 128
 
+#: The distance from the clients' port to a member's own in a single-writer stack.
+OWN_PORT_OFFSET = 10000
+
 
 class StackConfig(Section):
     """The sections of `Pulumi.<stack>.yaml` as written by the user."""
@@ -81,6 +84,22 @@ class StackConfig(Section):
             found |= {f"{name}.{key}": image for key, image in service.in_use(*service.IMAGES).items()}
         return found | {"backup.agentImage": self.backup.agent_image}
 
+    @property
+    def is_single_writer(self) -> bool:
+        """Return whether one member takes the writes, and the load balancers publish `database.port`."""
+        return self.database.writers == "one" and self.load_balancer.enabled
+
+    @property
+    def writer_ports(self) -> tuple[int, ...]:
+        """Return the ports of section `database` that the load balancers publish, and lead to the writer."""
+        return tuple(port for _, port, _ in member_services(self)) if self.is_single_writer else ()
+
+    def own_port(self, port: int) -> int:
+        """Return the port that members publish, given `database.port` or that of their group."""
+        if not self.is_single_writer:
+            return port
+        return port + OWN_PORT_OFFSET if port + OWN_PORT_OFFSET <= 65535 else port - OWN_PORT_OFFSET
+
 
 @dataclass(frozen=True, kw_only=True)
 class Member:
@@ -92,7 +111,9 @@ class Member:
     service: str
     """Name of its service in the swarm: the member's own in mode `ordered`."""
     port: int
-    """TCP port on which its server answers SQL for it."""
+    """Its own SQL port on its server."""
+    client_port: int
+    """The clients' SQL port on its server: the load balancer's in a single-writer stack, else its own."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -220,10 +241,21 @@ class Settings:
         by_name = {server.name: server for server in self.servers}
         names = iter(member_names(self.config))
         return tuple(
-            Member(name=(name := next(names)), server=by_name[server], service=service or name, port=port)
+            Member(
+                name=(name := next(names)),
+                server=by_name[server],
+                service=service or name,
+                port=self.config.own_port(port),
+                client_port=port,
+            )
             for service, port, servers in member_services(self.config)
             for server in servers
         )
+
+    @property
+    def member_port(self) -> int:
+        """Return the own SQL port of the members that are in no group."""
+        return self.config.own_port(self.database.port)
 
     @property
     def services(self) -> dict[str, Service]:
@@ -284,7 +316,7 @@ def member_count(config: StackConfig) -> int:
 
 
 def member_services(config: StackConfig) -> list[tuple[str, int, list[str]]]:
-    """Return the service name, port and servers of each group of members.
+    """Return the service name, clients' port and servers of each group of members.
 
     The name is empty in mode `ordered`.
     """

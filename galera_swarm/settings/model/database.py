@@ -87,7 +87,7 @@ class MemberGroup(Section):
     """Servers that each run one member. The last is removed first."""
 
     port: Annotated[int, Field(ge=1024, le=65535)] = 3307
-    """SQL port of the group's members."""
+    """SQL port of the group, used like `database.port`."""
 
 
 #: Marks a key whose default depends on the rest of the stack (`settings/default_tls.py`).
@@ -151,8 +151,13 @@ class Database(Section):
     cluster_name: str = "galera"
     """Cluster name, and prefix of member names."""
 
+    writers: Literal["one", "all"] = "one"
+    """`one`: one member takes writes, the load balancers lead to it, and the others are read-only. `all`:
+    every member takes writes, and locks hold only among the clients of one member."""
+
     port: Annotated[int, Field(ge=1024, le=65535)] = 3306
-    """SQL port on each server."""
+    """SQL port on each server. With load balancers and `writers: one` it leads to the writer, and each member
+    has its own port, 10000 higher (lower from 55536 on). Otherwise it is the member's."""
 
     my_cnf: Annotated[str, AfterValidator(as_written)] = ""
     """Additional server options, as the text of a my.cnf file."""

@@ -13,6 +13,8 @@ PortName = Literal["writer", "reader", "stats"]
 ALIAS = "load-balancer"
 
 _Port = Annotated[int, Field(ge=1024, le=65535)]
+#: Marks a key whose default depends on the rest of the stack (`settings/writers.py`).
+_OPEN = Field(json_schema_extra={"open": True})
 
 
 class LoadBalancer(Service):
@@ -20,8 +22,8 @@ class LoadBalancer(Service):
 
     PORTS: ClassVar = ("writer_port", "reader_port", "stats_port")
 
-    enabled: bool = False
-    """Run HAProxy on every server."""
+    enabled: Annotated[bool, _OPEN] = False
+    """Run HAProxy on every server. On by default with several members, and once it is deployed."""
 
     image: str = "haproxy:3.2"
     """Container image, HAProxy 2.6 or newer."""
@@ -30,7 +32,8 @@ class LoadBalancer(Service):
     """Port that leads to the writer."""
 
     reader_port: _Port = 6447
-    """Port that balances over all Synced members. It accepts writes too."""
+    """Port that balances over the read-only members, or leads to the writer if there is none. With
+    `database.writers: all` it balances over all Synced members, and accepts writes too."""
 
     stats_port: _Port = 8404
     """Port of the statistics page."""
@@ -42,9 +45,11 @@ class LoadBalancer(Service):
     """How the reader port picks a member. `source` keeps each client host on one. `leastconn` spreads its
     connections, so a cancelled query may be another session's."""
 
-    client_address: bool = False
+    client_address: Annotated[bool, _OPEN] = False
     """Pass each client's address to the members, by the PROXY protocol. A user's `host` then has to match the
-    client, not the load balancer. A client can forge its address (MDEV-40878)."""
+    client, not the load balancer. A client can forge its address (MDEV-40878). Deployed load balancers keep
+    what they have. For new ones with `database.writers: one`, it is on if the stack is already running or a
+    user has a `host`."""
 
     public: tuple[PortName, ...] = ()
     """Ports to open on the public interface too."""
