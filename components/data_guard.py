@@ -15,7 +15,7 @@ import pulumi
 from components.host.scripts import settings_for
 from components.server_plan import host_plan
 from components.swarm_service import SwarmServiceArgs, spec_digest
-from galera_swarm.settings import Server, Settings
+from galera_swarm.settings import Server, Settings, writers
 from galera_swarm.settings.data_changes import losses
 from galera_swarm.settings.last_copy import (
     Verdict,
@@ -122,6 +122,9 @@ def _guard_certain_restarts(settings: Settings) -> None:
     before, members, nodes = state.running, ephemeral_members(settings), aerospike_nodes(settings)
     if members and (members.by_docker or before["database"]["etcd"] != after["database"]["etcd"]):
         members.guard()
+    if members and writers.deployed(settings.deployed).members_must_release(settings.config):
+        action = f"restarts {members.subject} to move database.port to the load balancers"
+        members.guard(action, "set database.writers: all until there are several members")
     if nodes.data and before["aerospike"]["namespaces"] != after["aerospike"]["namespaces"]:
         nodes.guard()
     if nodes.data:

@@ -66,7 +66,7 @@ def declare_services(infra: Infrastructure, deployed: pulumi.StackReference) -> 
     # The members can require TLS only after all of the stack's own clients use it.
     tls_demands = demand_tls(infra, _declared(galera, sql, site, exporters, backup, replication, checks))
 
-    others = _declared(anchor, etcd, aerospike, consul, backup, replication, checks)
+    others = _declared(anchor, etcd, balancer, aerospike, consul, backup, replication, checks)
     resources = [galera, sql, *infra.swarm.nodes, *engine_settings, *others, *tls_demands]
     return Services(galera=galera, sql=sql, etcd=etcd, balancer=balancer, resources=resources)
 
