@@ -171,20 +171,20 @@ def parse_answer(text: str) -> Answer:
     return Answer(notes=notes, facts=facts, tables=tuple(tables), findings=parse_findings(findings))
 
 
-def is_writer(name: str, answer: Answer) -> bool:
-    """Return whether the member's own answer shows that it is the writer. `writer_of` uses all answers."""
-    return answer.serves and ("writer" in answer.facts or answer.seniors[:1] == [name])
+def is_writer(answer: Answer) -> bool:
+    """Return whether the member has claimed the writer's role. Its age proves nothing; see `writer_of`."""
+    return answer.serves and "writer" in answer.facts
 
 
 def writer_of(answers: Mapping[str, Answer]) -> str | None:
     """Return the member that takes the writes; None when no member accepts queries.
 
-    Members claim the role only while a load balancer polls them. Without a claim it is the member that would
-    claim it: the one that has been in the view for longest.
+    No member has claimed the role in a stack without load balancers, or during a handover. It is then the
+    member that would claim it: the one that has been in the view for longest.
     """
     serving = [name for name, answer in answers.items() if answer.serves]
     if not serving:
         return None
-    claiming = [name for name in serving if "writer" in answers[name].facts]
+    claiming = [name for name in serving if is_writer(answers[name])]
     seniors = answers[serving[0]].seniors
     return next(name for name in (*claiming, *seniors, *serving) if name in serving)

@@ -54,7 +54,10 @@ class Address(TypedDict):
 
 
 class MemberEndpoint(Address):
+    """The clients' address on a member's server. It may lead to another member; see `member_port`."""
+
     member: str
+    memberPort: NotRequired[float]
 
 
 class ServerEndpoint(Address):
@@ -71,6 +74,7 @@ class Database(TypedDict, total=False):
     clusterName: str
     clusterUuid: str
     endpoints: list[MemberEndpoint]
+    writers: str
     authority: str
     ownCertificate: bool
 
@@ -168,3 +172,13 @@ class Outputs(TypedDict, total=False):
     aerospike: Aerospike
     wordpress: WordPress
     topology: dict[str, Any]
+
+
+def member_port(endpoint: MemberEndpoint) -> int:
+    """Return the port that leads to this member and to no other."""
+    return int(endpoint.get("memberPort", endpoint["port"]))
+
+
+def has_one_writer(outputs: Outputs) -> bool:
+    """Return whether all members but the writer are read-only, and the clients' port leads to the writer."""
+    return outputs.get("database", {}).get("writers") == "one" and "loadBalancer" in outputs

@@ -14,7 +14,7 @@ from galera_swarm.services.agent_common.masking import printable
 #: The stack or the server sets these at run time, or `status` reports them as a member's state.
 _EXEMPT = (
     "event_scheduler|read_only|require_secure_transport|proxy_protocol_networks|replicate_.*|gtid_.*_(pos|state)"
-    "|wsrep_(desync|reject_queries|gtid_domain_id|provider_.*|start_position|sync_wait)"
+    "|wsrep_(auto_increment_control|desync|reject_queries|gtid_domain_id|provider_.*|start_position|sync_wait)"
     "|slave_(net_timeout|transaction_retries)"
     "|auto_increment_(increment|offset)|innodb_.*_(now|abort)|innodb_monitor_.*|innodb_ft_aux_table"
 )

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from galera_swarm.cli.client.hosts import hosts
-from galera_swarm.cli.client.outputs import Outputs
+from galera_swarm.cli.client.outputs import Outputs, has_one_writer
 from galera_swarm.services.agent_common.greeting import NO_CONNECTION, SECONDS, greeting_fault
 from providers.ssh import Session
 
@@ -47,11 +47,13 @@ def planned_probes(outputs: Outputs) -> list[Probe]:
         (role, endpoint["host"], endpoint["port"], endpoint["server"])
         for role in ports
         for endpoint in ports[role]
-    ] or [
-        (endpoint["member"], endpoint["host"], endpoint["port"], homes[endpoint["member"]])
-        for endpoint in outputs.get("database", {}).get("endpoints", ())
-        if endpoint["member"] in homes
     ]
+    if has_one_writer(outputs) or not found:
+        found += dict.fromkeys(
+            ("writer" if balancer else entry["member"], entry["host"], entry["port"], homes[entry["member"]])
+            for entry in outputs.get("database", {}).get("endpoints", ())
+            if entry["member"] in homes
+        )
     ring = list(dict.fromkeys(server for *_, server in found))
     ring = ring if len(ring) > 1 else list(dict.fromkeys([*ring, *servers]))
     sources = {name: [ring[(at + 1) % len(ring)]] for at, name in enumerate(ring)} | {"": ring[:2]}

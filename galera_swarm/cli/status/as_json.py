@@ -4,6 +4,7 @@ from dataclasses import asdict
 from datetime import UTC, datetime
 from typing import Any
 
+from galera_swarm.cli.client.outputs import member_port
 from galera_swarm.cli.status.certificates import certificates
 from galera_swarm.cli.status.checks import checks_json
 from galera_swarm.cli.status.cluster import faults
@@ -21,7 +22,7 @@ def as_json(report: Report) -> dict[str, Any]:
     """Return the whole document."""
     now, database = report.now, report.outputs.get("database", {})
     endpoints = {
-        endpoint["member"]: f"{endpoint['host']}:{int(endpoint['port'])}"
+        endpoint["member"]: f"{endpoint['host']}:{member_port(endpoint)}"
         for endpoint in database.get("endpoints", ())
     }
     shown = zip(VIEWS, now.shown, strict=False)

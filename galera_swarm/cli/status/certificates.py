@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
-from galera_swarm.cli.client.outputs import Outputs
+from galera_swarm.cli.client.outputs import Outputs, member_port
 from galera_swarm.cli.status.services import VIEWS
 from galera_swarm.cli.status.view import TlsEndpoint
 from galera_swarm.workstation.terminal.device import Text
@@ -66,7 +66,7 @@ def tls_endpoints(outputs: Outputs) -> dict[str, list[TlsEndpoint]]:
         servers = {member["member"]: host["hostname"] for host in hosts for member in host.get("members", ())}
         for entry in outputs["database"]["endpoints"]:
             if entry["member"] in servers:
-                endpoint = (_DATABASE, entry["host"], int(entry["port"]))
+                endpoint = (_DATABASE, entry["host"], member_port(entry))
                 endpoints.setdefault(servers[entry["member"]], []).append(endpoint)
     return endpoints
 

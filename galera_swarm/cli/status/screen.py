@@ -5,7 +5,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from galera_swarm.cli.client.outputs import Database, Outputs
+from galera_swarm.cli.client.outputs import Database, Outputs, member_port
 from galera_swarm.cli.status import checks, consistency
 from galera_swarm.cli.status.certificates import (
     certificate_table,
@@ -126,7 +126,7 @@ def member_table(database: Database, members: Sequence[MemberNow]) -> Table:
             member.status or "-",
             member.size or "-",
             member.seqno or "-",
-            f"{endpoint['host']}:{int(endpoint['port'])}" if endpoint else "-",
+            f"{endpoint['host']}:{member_port(endpoint)}" if endpoint else "-",
         )
     return table
 

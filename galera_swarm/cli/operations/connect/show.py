@@ -4,7 +4,7 @@ import sys
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from galera_swarm.cli.client.outputs import Outputs
+from galera_swarm.cli.client.outputs import Outputs, has_one_writer
 from galera_swarm.cli.operations.connect.details import Details, endpoints
 from galera_swarm.cli.operations.connect.formats import DRIVERS, haproxy
 from galera_swarm.cli.operations.errors import OperationError
@@ -66,9 +66,17 @@ def _notes(outputs: Outputs, users: Mapping[str, str], details: Details) -> list
         notes = [f"Password of {details.user}: galera-swarm output {output} --show-secrets"]
     else:
         notes = [f"{details.user} is not in database.users, so the stack does not know its password."]
-    if "loadBalancer" not in outputs:
+    members = outputs["database"]["endpoints"]
+    if has_one_writer(outputs):
+        writer, reader = (endpoints(outputs, reader=reads)[0][1] for reads in (False, True))
         notes.append(
-            "These are the members' own ports. For one writer and failover, set loadBalancer.enabled."
+            f"On every server, ports {int(members[0]['port'])} and {writer} lead to the writer."
+            f" Port {reader} is for reads (--reader)."
+        )
+    elif "loadBalancer" not in outputs and len(members) > 1:
+        notes.append(
+            "These are the members' own ports, and all accept writes. For one writer and failover, see"
+            " database.writers and loadBalancer.enabled."
         )
     if not details.tls:
         notes.append("Connections are not encrypted; see database.tls.clients.")

@@ -5,12 +5,12 @@ import sys
 from collections.abc import Mapping
 from contextlib import ExitStack
 
+from galera_swarm.cli.client.member_sql import member_sql
 from galera_swarm.cli.client.members import SSH_SECONDS, Answer, members_of, query_all, writer_of
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.operations.consistency.comparison import Comparison, Connect
 from galera_swarm.cli.operations.consistency.report import report
 from galera_swarm.cli.operations.errors import OperationError
-from providers.galera.sql import sql
 from providers.ssh import connect
 
 EQUAL, INCOMPLETE, DIFFERENT = 0, 1, 2
@@ -24,14 +24,13 @@ def check_consistency(outputs: Outputs, password: str, stack: str) -> int:
     if len(members) == 1:
         print(f"{names[0]} is the only member; there is nothing to compare.")
         return EQUAL
-    ports = {endpoint["member"]: int(endpoint["port"]) for endpoint in outputs["database"]["endpoints"]}
     by_name = {member.name: member for member in members}
     with ExitStack() as servers:
         sessions: dict[str, Connect] = {}
         for name in names:
             server = servers.enter_context(connect(by_name[name].target, deadline_seconds=SSH_SECONDS))
             sessions[name] = functools.partial(
-                sql, server, ports[name], password, for_scripts=True, writes=True
+                member_sql, server, outputs, name, password, for_scripts=True, writes=True
             )
         comparison = Comparison(sessions, lambda text: print(text, file=sys.stderr))
         verdict = comparison.run()

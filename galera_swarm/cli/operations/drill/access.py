@@ -8,6 +8,7 @@ from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING
 
 from galera_swarm.cli.client.hosts import targets
+from galera_swarm.cli.client.member_sql import member_sql
 from galera_swarm.cli.client.members import SSH_SECONDS, members_of
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.operations.drill.crash import Victim
@@ -52,16 +53,13 @@ class Access:
     def __init__(self, outputs: Outputs, password: str) -> None:
         self.outputs, self.password = outputs, password
         self.members = {member.name: member for member in members_of(outputs)}
-        self._ports = {
-            endpoint["member"]: int(endpoint["port"]) for endpoint in outputs["database"]["endpoints"]
-        }
 
     @contextmanager
     def sql_on(self, member: str) -> Iterator[SqlConnection]:
         """Yield a connection with autocommit to exactly this member."""
         with (
             connect(self.members[member].target, deadline_seconds=SSH_SECONDS) as server,
-            sql(server, self._ports[member], self.password, writes=True) as connection,
+            member_sql(server, self.outputs, member, self.password, writes=True) as connection,
         ):
             connection.autocommit(True)
             yield connection

@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Any
 
+from galera_swarm.cli.client.member_sql import member_sql
 from galera_swarm.cli.client.members import SSH_SECONDS, Member, members_of
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.operations.errors import OperationError
@@ -14,7 +15,7 @@ from galera_swarm.services.agent_common.masking import printable
 from galera_swarm.workstation.progress import duration
 from galera_swarm.workstation.terminal.layout import Part, Table
 from providers.galera.errors import GaleraError
-from providers.galera.sql import rows, sql
+from providers.galera.sql import rows
 from providers.ssh import SshError, connect
 
 _DIGESTS = """
@@ -117,9 +118,8 @@ def _time(seconds: float) -> str:
 def _read_all(outputs: Outputs, password: str) -> tuple[dict[str, Counts], dict[str, str]]:
     """Return the counts of each member that can be read, and the reason for each other member."""
     members = members_of(outputs)
-    ports = {endpoint["member"]: int(endpoint["port"]) for endpoint in outputs["database"]["endpoints"]}
     with ThreadPoolExecutor(max_workers=len(members)) as pool:
-        answers = list(pool.map(lambda member: _read(member, ports[member.name], password), members))
+        answers = list(pool.map(lambda member: _read(member, outputs, password), members))
     if all(answer is None for answer in answers):
         message = (
             "query statistics are off; set database.queryStatistics: true and run `galera-swarm up`, which"
@@ -138,12 +138,12 @@ def _read_all(outputs: Outputs, password: str) -> tuple[dict[str, Counts], dict[
     return found, unread
 
 
-def _read(member: Member, port: int, password: str) -> Counts | str | None:
+def _read(member: Member, outputs: Outputs, password: str) -> Counts | str | None:
     """Return a member's counts, or why it does not answer, or None if it collects none."""
     try:
         with (
             connect(member.target, deadline_seconds=SSH_SECONDS) as server,
-            sql(server, port, password) as client,
+            member_sql(server, outputs, member.name, password) as client,
         ):
             if not int(
                 rows(client, "SELECT @@performance_schema AND @@performance_schema_digests_size")[0][0]

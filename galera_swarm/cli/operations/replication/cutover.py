@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 
 from galera_swarm.cli.client.members import SSH_SECONDS, Member, failure_of, in_member, members_of, query_all
-from galera_swarm.cli.client.outputs import Outputs
+from galera_swarm.cli.client.outputs import Outputs, has_one_writer
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.replication.agents import Agents
 from providers.patience import NotYet, Patience
@@ -88,8 +88,9 @@ def _make_writable(outputs: Outputs, confirm: Confirm) -> int:
         if failure := failure_of(_run(member, _MAKE_WRITABLE)):
             message = f"{member.name} could not open the cluster: {failure}"
             raise OperationError(message)
-    for serving_member, _ in serving:
-        _await_writable(serving_member)
+    opened = [serving_member for serving_member, _ in serving]
+    for candidates in [opened] if has_one_writer(outputs) else [[each] for each in opened]:
+        _await_writable(candidates)
     print(f"The cluster accepts writes{'' if 'read_only' in answer.facts else ' already'}.")
     return 0
 
@@ -99,23 +100,27 @@ def _run(member: Member, arguments: str) -> Completed:
         return in_member(session, member.service, _CLIENT + arguments, seconds=60)
 
 
-def _await_writable(member: Member) -> None:
-    """Wait until a member accepts writes.
+def _await_writable(members: Sequence[Member]) -> None:
+    """Wait until one of these members accepts writes.
 
-    Each member switches read_only off by itself, a moment after the table is gone.
+    A member switches read_only off by itself, a moment after the table is gone.
     """
+    who = members[0].name if len(members) == 1 else "the writer"
 
     def poll() -> NotYet | None:
-        done = _run(member, _READ_BACK)
-        if done.ok and done.stdout.split()[-1:] in (["0"], ["OFF"]):
-            return None
-        return NotYet(failure_of(done) or "read_only is on")
+        failure = ""
+        for member in members:
+            done = _run(member, _READ_BACK)
+            if done.ok and done.stdout.split()[-1:] in (["0"], ["OFF"]):
+                return None
+            failure = failure or failure_of(done)
+        return NotYet(failure or "read_only is on")
 
     def give_up(reason: str) -> None:
-        message = f"{member.name} has not confirmed that it accepts writes: {reason}; see `galera-swarm logs`"
+        message = f"{who} has not confirmed that it accepts writes: {reason}; see `galera-swarm logs`"
         raise OperationError(message)
 
-    Patience(_OPEN_SECONDS).until(poll, who=member.name, gives_up=give_up)
+    Patience(_OPEN_SECONDS).until(poll, who=who, gives_up=give_up)
 
 
 def recopy(outputs: Outputs, confirm: Confirm, tables: Sequence[str] = (), *, differing: bool = False) -> int:

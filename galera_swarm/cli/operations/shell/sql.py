@@ -244,7 +244,7 @@ def _chosen(members: list[Member], name: str, first_server: Host) -> Member:
         (first,) = query_all(members[:1])
     except SshError as exc:
         first = Answer(failure=str(exc))
-    if is_writer(members[0].name, first):
+    if is_writer(first):
         return members[0]
     answers = dict(zip(by_name, [first, *query_all(members[1:])], strict=True))
     writer = writer_of(answers)

@@ -89,16 +89,15 @@ def test_the_writer(answers, writer):
 
 
 @pytest.mark.parametrize(
-    ("name", "answer", "expected"),
+    ("answer", "expected"),
     [
-        ("galera-2", SYNCED, True),
-        ("galera-1", SYNCED, False),
-        ("galera-1", SYNCED + "writer=yes", True),
-        ("galera-2", SYNCED.replace("Primary", "non-Primary") + "writer=yes", False),
+        (SYNCED, False),
+        (SYNCED + "writer=yes", True),
+        (SYNCED.replace("Primary", "non-Primary") + "writer=yes", False),
     ],
 )
-def test_one_answer_can_identify_the_writer(name, answer, expected):
-    assert is_writer(name, parse_answer(VIEW + answer)) == expected
+def test_one_answer_can_identify_the_writer(answer, expected):
+    assert is_writer(parse_answer(VIEW + answer)) == expected
 
 
 def test_outputs_are_read_from_a_state_file_as_pulumi_prints_them(stack, tmp_path):

@@ -95,3 +95,21 @@ def test_the_default_database_is_the_only_one_granted(granted: list[str], databa
     user = {"type": "pulumi-python:dynamic/galera:DatabaseUser", "inputs": inputs}
     own = {**user, "inputs": {"user": "galera_swarm_agent"}}
     assert declared_users([{"type": "pulumi:pulumi:Stack"}, user, own]) == {"app": database}
+
+
+@pytest.mark.parametrize(
+    ("outputs", "expected"),
+    [
+        (stack(BALANCERS, writers="one"), ["ports 3306 and 6446 lead to the writer. Port 6447 is for reads"]),
+        (stack(BALANCERS, writers="all"), []),
+        (stack(BALANCERS), []),
+        (stack(writers="all"), ["the members' own ports, and all accept writes"]),
+        (stack(writers="one", endpoints=MEMBERS[:1]), []),
+    ],
+)
+def test_the_notes_say_where_the_ports_lead(
+    outputs: Outputs, expected: list[str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    show(outputs, {"app": "shop"}, Request(format="url"))
+    notes = [line for line in capsys.readouterr().err.splitlines() if " ports" in line]
+    assert all(words in note for words, note in zip(expected, notes, strict=True))

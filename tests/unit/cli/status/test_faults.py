@@ -98,6 +98,17 @@ def test_every_address_is_probed_from_another_server() -> None:
     assert {probe.source for probe in probes if probe.address == "vip:6446"} == {"db-1", "db-2"}
 
 
+@pytest.mark.parametrize(("writers", "numbers"), [("one", {3306, 6446}), ("all", {6446})])
+def test_the_clients_port_is_probed_where_it_leads_to_the_writer(writers: str, numbers: set[int]) -> None:
+    stack = outputs(
+        loadBalancer={"writer": [{"server": host, "host": host, "port": 6446.0} for host in HOSTS]}
+    )
+    stack["database"] = {**stack["database"], "writers": writers}
+    assert sorted((probe.role, probe.server, int(probe.address[-4:])) for probe in planned_probes(stack)) == [
+        ("writer", host, number) for host in HOSTS for number in sorted(numbers)
+    ]
+
+
 @pytest.mark.parametrize(
     ("name", "replicas", "words"),
     [
