@@ -48,6 +48,8 @@ def _why_writes_fail(outputs: Outputs) -> str | None:
             None if unknown == len(members) else f"no member{' that answers' * bool(unknown)} serves clients"
         )
     report = checks.newest([report for _, report in found])
+    if report.blockage and report.blockage.cause == "read_only is set" and report.size > 1:
+        return None  # until `up` replaces it, an agent of 0.7.0 or earlier reports every handover like this
     if report.blockage:
         return checks.cause(report.blockage)
     return None if report.blind and "checks" in outputs else ""

@@ -168,7 +168,7 @@ groups:
         expr: max by (member, cause, statement) (galera_swarm_writes_blocked_seconds) > 20
         for: 0m
         annotations:
-          summary: "Writes do not commit. On {{ $labels.member }}, {{ $labels.cause }}{{ with $labels.statement }}: {{ . }}{{ end }}"
+          summary: "Writes do not commit{{ with $labels.member }}. On {{ . }},{{ else }}:{{ end }} {{ $labels.cause }}{{ with $labels.statement }}: {{ . }}{{ end }}"
           help: docs/runbooks/cluster.md#writes-are-blocked
       - alert: ClusterUnchecked
         expr: up{job="checks"} == 0 or galera_swarm_check_overdue == 1

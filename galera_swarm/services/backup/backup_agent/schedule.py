@@ -116,13 +116,14 @@ class Standing(NamedTuple):
     """A member's state. id: its Galera UUID, which contains the time at which it joined.
 
     state: its wsrep_local_state; 0 without an answer. ahead: the seconds by which its clock is ahead of this
-    agent's.
+    agent's. is_writable: it has read_only off.
     """
 
     name: str
     id: str
     state: int
     ahead: float = 0
+    is_writable: bool = False
 
     @property
     def serves(self) -> bool:
@@ -209,10 +210,18 @@ def is_test_due(notes: Notes, *, due: int, now: int) -> bool:
 def _oldest_first(members: Sequence[Standing], state: int) -> list[str]:
     """Return the members in that state, ordered by the timestamps in their version 1 UUIDs.
 
+    Where only the writer is writable, it counts as the oldest.
     A member whose clock differs from the majority's is left out, unless no other remains.
     """
     ordered = sorted(
-        members, key=lambda member: (member.id[15:18], member.id[9:13], member.id[:8], member.id[19:])
+        members,
+        key=lambda member: (
+            not member.is_writable,
+            member.id[15:18],
+            member.id[9:13],
+            member.id[:8],
+            member.id[19:],
+        ),
     )
     names, offsets = [member.name for member in ordered if member.state == state], clock_offsets(members)
     return [name for name in names if not is_outvoted(offsets[name], offsets)] or names

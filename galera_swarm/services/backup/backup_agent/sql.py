@@ -38,7 +38,7 @@ _TLS_REFUSED = re.compile(r"^ERROR 2026 \(HY000\):.*[Cc]ertificate", re.MULTILIN
 _ESCAPED = re.compile(r"\\(.)")
 _ESCAPES = {"n": "\n", "t": "\t", "0": "\0"}
 #: A locked member counts as a donor (state 2), so that another member is archived and backed up.
-_STANDING = f"""SELECT @@wsrep_node_name, @@timestamp,
+_STANDING = f"""SELECT @@wsrep_node_name, @@timestamp, CONCAT(@@read_only) IN ('0', 'OFF'),
     MAX(IF(variable_name = 'WSREP_GCOMM_UUID', variable_value, '')),
     IF({IS_LOCKED}, 2, MAX(IF(variable_name = 'WSREP_LOCAL_STATE', variable_value, 0)))
     FROM information_schema.global_status WHERE variable_name IN ('WSREP_GCOMM_UUID', 'WSREP_LOCAL_STATE')"""
@@ -229,9 +229,10 @@ class Cluster:
         found = []
         for member in self.everybody():
             try:
-                name, clock, identity, state = member.query(_STANDING, seconds)[0]
+                name, clock, writable, identity, state = member.query(_STANDING, seconds)[0]
                 ahead = float(clock) - time.time()
-                found.append(Standing(name, identity, int(state) if state.isdecimal() else 0, ahead))
+                number = int(state) if state.isdecimal() else 0
+                found.append(Standing(name, identity, number, ahead, is_writable=writable == "1"))
             except SqlError:
                 found.append(Standing("", "", 0))
         return found

@@ -48,7 +48,8 @@ class Session:
 class Sample:
     """A member of the Primary component at one moment.
 
-    refuses: the variable by which it refuses writes, unless the whole cluster is meant to be read-only.
+    refuses: the variable by which it refuses writes, unless the whole cluster is meant to be read-only. With
+        one writer, that is read_only on all other members.
     is_paused: flow control holds its commits back. pauses_others: it asks for flow control.
     ddl, writes, rollbacks: counters since its start. position: its last committed seqno.
     queued: the length of its receive queue. at: the sample's time on the monotonic clock.

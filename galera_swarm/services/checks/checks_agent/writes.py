@@ -46,19 +46,24 @@ class WriteCheck:
         self._history: dict[str, deque[Sample]] = {}
         self._probes: dict[str, Probe] = {}
         self._last: Blockage | None = None
+        self._refused_since: dict[str, float] = {}
 
     def judge(self, samples: Mapping[str, Sample]) -> Blockage | None:
         """Takes the next samples, and returns the blockage if there is one."""
         self._history = {name: self._history.get(name, deque()) for name in samples}
         self._probes = {name: probe for name, probe in self._probes.items() if name in samples}
         newest = max((sample.position for sample in samples.values()), default=0)
+        is_refused = self._all_refuse(samples)
+        self._refused_since = {
+            name: self._refused_since.get(name, now.at) for name, now in samples.items() if is_refused
+        }
         for name, now in samples.items():
             history = self._history[name]
             self._probe(now, bool(history) and is_suspect(history[-1], now, newest))
             history.append(now)
             while len(history) > 1 and now.at - history[1].at >= BLOCKED_SECONDS:
                 history.popleft()
-        waited = {name: self._waited(sample, samples) for name, sample in samples.items()}
+        waited = {name: self._waited(sample) for name, sample in samples.items()}
         blocked = [name for name in waited if waited[name] >= BLOCKED_SECONDS]
         if not blocked:
             self._last = None
@@ -72,6 +77,13 @@ class WriteCheck:
             found = replace(self._last, members=found.members, seconds=found.seconds)
         self._last = found
         return found
+
+    def _all_refuse(self, samples: Mapping[str, Sample]) -> bool:
+        """Return whether no member accepts writes. Commits may come from a writer that cannot be read."""
+        before = {name: history[-1].position for name, history in self._history.items() if history}
+        has_moved = any(samples[name].position != position for name, position in before.items())
+        is_partial = any(sample.cluster_size > len(samples) for sample in samples.values())
+        return all(sample.refuses for sample in samples.values()) and not (is_partial and has_moved)
 
     def _probe(self, now: Sample, is_due: bool) -> None:
         probe = self._probes.get(now.name)
@@ -93,15 +105,14 @@ class WriteCheck:
         else:
             probe.has_committed = True
 
-    def _waited(self, now: Sample, samples: Mapping[str, Sample]) -> float:
+    def _waited(self, now: Sample) -> float:
         """Return for how long writes have been seen not to commit on this member."""
         probe, history = self._probes.get(now.name), self._history[now.name]
         waits = [now.at - probe.since] if probe and not probe.has_committed else [0.0]
         # The probe would pass in these cases: it uses its own table, and ignores read_only.
         if now.position - history[0].position <= FEW_COMMITS:
             waits += [writer.seconds for writer in _writers(now) if writer.waits_for_lock]
-        if all(sample.refuses for sample in (*samples.values(), *history)):
-            waits.append(now.at - history[0].at)
+        waits.append(now.at - self._refused_since.get(now.name, now.at))
         return max(waits)
 
 
@@ -139,10 +150,12 @@ def causes(samples: Mapping[str, Sample], errors: Mapping[str, str]) -> Iterator
     for member in slowest_first:
         if member.pauses_others:
             yield member.name, "it is behind, and pauses the others by flow control", ""
-        if member.refuses:
+        if member.refuses and (member.refuses != "read_only" or len(samples) == 1):
             yield member.name, f"{member.refuses} is set", ""
         if errors.get(member.name):
             yield member.name, f"a test write fails: {errors[member.name]}", ""
+    if all(member.refuses for member in slowest_first):
+        yield "", "every member is read-only: there is no writer, or read_only is set on it", ""
 
 
 def _writers(member: Sample) -> list[Session]:

@@ -31,7 +31,7 @@ from .position import Position
 from .replica import Replica
 from .server import Login, Server, is_stack
 from .snapshot import current_position
-from .state import State, is_writable, make_writable
+from .state import State, has_one_writer, is_writable, make_writable
 from .stored import Fence, Handover
 from .system import log_line
 from .upkeep import history_of, mirror_source, start_replica
@@ -258,7 +258,7 @@ def _decide(member: Server, state: State, last: Position, token: str, *, left_op
 def finish(member: Server, state: State) -> None:
     """Completes a cutover from the phase `opening`; safe to repeat."""
     make_writable(member)
-    if not wait_for(partial(is_writable, member), _OPEN_SECONDS, 0.05):
+    if not has_one_writer(member) and not wait_for(partial(is_writable, member), _OPEN_SECONDS, 0.05):
         message = "the cutover is decided, but this member is still read-only; its log says why"
         raise ReplicationError(message)
     if (events := state.stored.get("events")) and events["enabled"] and events["scheduler"]:

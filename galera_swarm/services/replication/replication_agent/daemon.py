@@ -18,7 +18,7 @@ from .holder import Holder
 from .replica import Replica
 from .report import Report, publish, withdraw
 from .server import Server
-from .state import State
+from .state import READ_ONLY, State, read_pairs
 from .system import in_control, log_line
 from .upkeep import adopt_domain
 
@@ -27,9 +27,7 @@ _SECONDS = 600
 #: For the other agents to take over from one that has given up.
 _ABSTAIN_SECONDS = 4
 #: Root cannot stand in on a read-only cluster, unless it has the role of an earlier release.
-_CANNOT_WRITE = (
-    "SELECT CURRENT_USER() = 'root@%' AND CURRENT_ROLE() IS NULL AND CONCAT(@@read_only) NOT IN ('0', 'OFF')"
-)
+_IS_ROOT = "SELECT CURRENT_USER() = 'root@%' AND CURRENT_ROLE() IS NULL"
 
 
 class Agent:
@@ -52,7 +50,7 @@ class Agent:
             member = self._member = self._member or self._config.member.connect(_SECONDS)
             if member.status("wsrep_ready") != "ON":
                 return self._idle("its member is not ready")
-            if member.value(_CANNOT_WRITE):
+            if member.value(_IS_ROOT) and read_pairs(member, READ_ONLY) is not None:
                 return self._idle(f"its member refuses the account {AGENT_USER}; run `galera-swarm up`")
             state = State(member)
             if adopt_domain(self._config, member, state):

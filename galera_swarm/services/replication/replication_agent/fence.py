@@ -37,7 +37,8 @@ IF NOT SHA2(secret, 256) <=> %s THEN
 ELSEIF is_raised THEN INSERT INTO {READ_ONLY} VALUES ('token', %s);
 ELSE DROP TABLE IF EXISTS {READ_ONLY};
 END IF"""
-_IS_READ_ONLY = 1290
+#: The errors with which a read-only member refuses a statement.
+_REFUSED = (1290, 4165)
 
 
 def plan_fence(source: Server, login: Login, *, is_forced: bool = False) -> Fence:
@@ -214,7 +215,7 @@ def lower_fence(fence: Fence, login: Login) -> None:
                 try:
                     make_writable(source)  # the fence of an earlier release has no procedure
                 except SqlError as exc:
-                    if exc.code != _IS_READ_ONLY:
+                    if exc.code not in _REFUSED:
                         raise
                     source.rows(f"CALL {_SWITCH}(%s, FALSE)", _key(fence["token"], login))
     for host, before in fence["before"].items():

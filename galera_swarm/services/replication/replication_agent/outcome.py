@@ -6,7 +6,6 @@ position that was applied from the source, and the cluster's own `position` at t
 """
 
 from dataclasses import replace
-from functools import partial
 
 from galera_swarm.services.agent_common.waiting import wait_for
 
@@ -18,7 +17,7 @@ from .fence import persist_fence, require_fenced
 from .locking import lock_writers
 from .position import Position
 from .snapshot import current_position
-from .state import State, is_writable
+from .state import State, has_one_writer, is_writable
 from .stored import Fence
 from .system import log_line
 from .verification import member_sessions
@@ -27,12 +26,12 @@ _SECONDS, _OPEN_SECONDS = 5, 30
 
 
 def report_writable(config: Config, more: str = "") -> None:
-    """Reports that the cluster is writable, once every member has confirmed it."""
+    """Reports that the cluster is writable, once its writer, or else every member, has confirmed it."""
     try:
         with member_sessions(replace(config, members=()), _SECONDS) as members:
-            closed = [
-                member.name for member in members if not wait_for(partial(is_writable, member), _OPEN_SECONDS)
-            ]
+            enough = any if any(map(has_one_writer, members)) else all
+            is_open = wait_for(lambda: enough(map(is_writable, members)), _OPEN_SECONDS)
+            closed = [] if is_open else [member.name for member in members if not is_writable(member)]
     except ReplicationError as exc:
         log_line(f"The cutover is complete, but not every member has confirmed that it accepts writes: {exc}")
         return

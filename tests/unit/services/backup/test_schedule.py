@@ -66,6 +66,12 @@ def test_the_youngest_synced_member_first_and_the_writer_only_if_alone(
     assert "".join(candidates(standings)) == names
 
 
+@pytest.mark.parametrize(("writable", "names"), [("1", "32"), ("3", "21"), ("123", "32"), ("", "32")])
+def test_the_only_writable_member_is_the_writer_whatever_its_age(writable: str, names: str) -> None:
+    standings = [Standing(name, name, 4, is_writable=name in writable) for name in "123"]
+    assert "".join(candidates(standings)) == names
+
+
 DUE = {
     "just switched on": (notes(born=1000, line=1000), True),
     "done": (notes(full=(950, "1-1-5 11.8.9 ab.x")), False),

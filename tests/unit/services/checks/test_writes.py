@@ -69,7 +69,8 @@ def test_a_healthy_cluster_is_not_written_to(member):
         (lambda at: {"is_paused": True, "pauses_others": True}, "hangs", "it is behind"),
         (lambda at: {"writes": at, "rollbacks": at}, "fails", "a test write fails: The table is full"),
         (lambda at: {"sessions": (LOCKED,), "is_synced": False}, "commits", "a statement waits for a lock"),
-        (lambda at: {"refuses": "read_only"}, "commits", "read_only is set"),
+        (lambda at: {"refuses": "read_only"}, "commits", "every member is read-only"),
+        (lambda at: {"refuses": "wsrep_reject_queries"}, "commits", "wsrep_reject_queries is set"),
     ],
 )
 def test_the_outcome_decides(member, probe, cause):
@@ -82,8 +83,28 @@ def test_no_probe_passes_for_progress_while_writes_wait_for_locks():
     assert (found.members, probes) == (["a", "b"], [])
 
 
-def test_one_member_that_is_read_only_by_hand_blocks_nothing():
-    assert judged(lambda at: {"refuses": "read_only"}, others=lambda at: {})[0] is None
+@pytest.mark.parametrize(("read_only_from", "seconds"), [(99, None), (30, None), (16, None), (14, 16)])
+def test_only_the_time_without_any_writer_counts(read_only_from, seconds):
+    found, _ = judged(
+        lambda at: {"refuses": "read_only"},
+        others=lambda at: {"refuses": "read_only" * (at >= read_only_from)},
+    )
+    assert (found and found.seconds) == seconds
+
+
+@pytest.mark.parametrize(("size", "commits", "is_blocked"), [(3, 1, False), (3, 0, True), (2, 1, True)])
+def test_the_writer_may_be_a_member_that_cannot_be_read(size, commits, is_blocked):
+    found, _ = judged(lambda at: {"refuses": "read_only", "cluster_size": size, "position": commits * at})
+    assert bool(found) == is_blocked
+
+
+@pytest.mark.parametrize(
+    ("names", "expected"),
+    [("ab", ("b", "a test write fails: full", "")), ("a", ("a", "read_only is set", ""))],
+)
+def test_read_only_is_no_cause_beside_a_writer(names, expected):
+    samples = {name: Sample(name=name, refuses="read_only" * (name == "a")) for name in names}
+    assert next(causes(samples, {"b": "full"})) == expected
 
 
 @pytest.mark.parametrize(

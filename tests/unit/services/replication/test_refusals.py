@@ -7,7 +7,13 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from galera_swarm.services.replication.replication_agent import commands, copying_schema, last_copy, outcome
+from galera_swarm.services.replication.replication_agent import (
+    commands,
+    copying_schema,
+    cutover,
+    last_copy,
+    outcome,
+)
 from galera_swarm.services.replication.replication_agent.catalog import Item, Name
 from galera_swarm.services.replication.replication_agent.errors import ReplicationError
 from galera_swarm.services.replication.replication_agent.fence import plan_fence
@@ -104,6 +110,36 @@ def test_a_repeated_cutover_asks_the_members(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr(outcome, "_OPEN_SECONDS", 0)
     with pytest.raises(ReplicationError, match="galera-2 is still read-only"):
         commands._cutover(MagicMock(state=MagicMock(phase="detached")))
+
+
+@pytest.mark.parametrize(
+    ("id_steps", "read_only", "is_open"),
+    [
+        ("OFF", ["ON", "OFF"], True),
+        ("OFF", ["ON", "ON"], False),
+        ("ON", ["ON", "OFF"], False),
+        ("ON", [0, 0], True),
+    ],
+)
+def test_the_writer_or_else_every_member_must_open(
+    monkeypatch: pytest.MonkeyPatch, id_steps: str, read_only: list[object], is_open: bool
+) -> None:
+    variables = {"wsrep_auto_increment_control": id_steps}
+    members = [MagicMock(value=MagicMock(return_value=value), variables=variables) for value in read_only]
+    for member in members:
+        member.name = "a member"
+    monkeypatch.setattr(outcome, "replace", lambda config, **_: config)
+    monkeypatch.setattr(outcome, "member_sessions", lambda *_: nullcontext(members))
+    monkeypatch.setattr(outcome, "_OPEN_SECONDS", 0)
+    with nullcontext() if is_open else pytest.raises(ReplicationError, match="still read-only"):
+        outcome.report_writable(MagicMock())
+
+
+def test_a_member_that_is_not_the_writer_completes_the_cutover() -> None:
+    member, state = fake_server(), MagicMock(stored={})
+    member.variables["wsrep_auto_increment_control"], member.value.return_value = "OFF", "ON"
+    cutover.finish(member, state)
+    state.set.assert_called_once_with(phase="detached")
 
 
 def test_an_event_is_copied_only_in_its_own_time_zone(monkeypatch: pytest.MonkeyPatch) -> None:
