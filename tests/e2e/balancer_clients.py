@@ -3,7 +3,7 @@
 from typing import Any
 
 from tests.e2e.cluster import Cluster
-from tests.e2e.ledger import Endpoint, Ledger, ask
+from tests.e2e.ledger import Endpoint, Ledger, ask, client_ports
 
 REFUSED_LIMIT_SECONDS = 20.0
 """Longest time without an acknowledged write on a busy machine. `make bench` measures the real pause."""
@@ -17,6 +17,12 @@ def balancer_ports(outputs: dict[str, Any], port: str) -> list[Endpoint]:
     ]
 
 
+def writer_ports(outputs: dict[str, Any]) -> list[Endpoint]:
+    """Return every address that leads to the writer. The stack has load balancers."""
+    has_one_writer = outputs["database"].get("writers") == "one"
+    return balancer_ports(outputs, "writer") + (client_ports(outputs) if has_one_writer else [])
+
+
 def behind(endpoint: Endpoint, password: str) -> str:
     """Return the name of the member that answers."""
     return str(ask(endpoint, password, "SELECT @@wsrep_node_name")[0][0])
@@ -24,9 +30,7 @@ def behind(endpoint: Endpoint, password: str) -> str:
 
 def writers(outputs: dict[str, Any]) -> set[str]:
     """Return the members that the load balancers of all servers send writes to."""
-    return {
-        behind(endpoint, outputs["databaseRootPassword"]) for endpoint in balancer_ports(outputs, "writer")
-    }
+    return {behind(endpoint, outputs["databaseRootPassword"]) for endpoint in writer_ports(outputs)}
 
 
 def lose_the_writer(outputs: dict[str, Any]) -> None:

@@ -4,7 +4,7 @@ import contextlib
 import secrets
 import ssl
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import pymysql
@@ -20,14 +20,30 @@ MEMBER_NAME = "SET STATEMENT wsrep_sync_wait = 0 FOR SELECT @@wsrep_node_name"
 
 @dataclass(frozen=True)
 class Endpoint:
+    """An address. client_port: for a member's own address, the port that applications use on its server."""
+
     member: str
     host: str
     port: int
+    client_port: int | None = None
+
+    @property
+    def for_clients(self) -> Endpoint:
+        """Return the address at which ordinary accounts write. With one writer, it leads to that member."""
+        return replace(self, port=self.client_port or self.port)
 
 
 def endpoints_of(outputs: dict[str, Any]) -> list[Endpoint]:
-    """Return the members' endpoints from the stack's outputs."""
-    return [Endpoint(e["member"], e["host"], int(e["port"])) for e in outputs["database"]["endpoints"]]
+    """Return each member's own address. Up to 0.7.0, that was also the clients'."""
+    return [
+        Endpoint(e["member"], e["host"], int(e.get("memberPort", e["port"])), int(e["port"]))
+        for e in outputs["database"]["endpoints"]
+    ]
+
+
+def client_ports(outputs: dict[str, Any]) -> list[Endpoint]:
+    """Return the stack's default addresses for applications, one for each member."""
+    return [endpoint.for_clients for endpoint in endpoints_of(outputs)]
 
 
 class Connection(pymysql.connections.Connection):
@@ -104,7 +120,9 @@ def synced(endpoints: Sequence[Endpoint], password: str) -> bool:
 class Ledger(ledger.Ledger):
     """Writes rows to whichever endpoint answers, beginning with the first, as a user of its own.
 
-    password: root's, to begin with.
+    Of a member's endpoint, it uses the clients' port for writing.
+
+    password: root's, to begin with. client_host: the host part of its account.
     tries_next_endpoint: a connection that one endpoint refuses is asked of the next one, as by a client that
         was given several addresses; it is a refusal only when all of them refuse.
     """
@@ -113,6 +131,7 @@ class Ledger(ledger.Ledger):
     password: str
     name: str = "ledger"
     tries_next_endpoint: bool = False
+    client_host: str = "%"
     _own: str = field(default_factory=secrets.token_hex)
     _writing: contextlib.ExitStack = field(default_factory=contextlib.ExitStack)
 
@@ -121,9 +140,9 @@ class Ledger(ledger.Ledger):
             f"CREATE DATABASE IF NOT EXISTS {self.name}",
             f"CREATE TABLE IF NOT EXISTS {self.name}.entries (n INT PRIMARY KEY)",
             f"DELETE FROM {self.name}.entries",
-            f"CREATE USER IF NOT EXISTS {self.name}@'%'",
-            f"ALTER USER {self.name}@'%' IDENTIFIED BY '{self._own}'",
-            f"GRANT ALL PRIVILEGES ON {self.name}.* TO {self.name}@'%'",
+            f"CREATE USER IF NOT EXISTS {self.name}@'{self.client_host}'",
+            f"ALTER USER {self.name}@'{self.client_host}' IDENTIFIED BY '{self._own}'",
+            f"GRANT ALL PRIVILEGES ON {self.name}.* TO {self.name}@'{self.client_host}'",
         ):
             ask(self.endpoints[0], self.password, statement)
         self._writing.enter_context(self.writing("entries", self._connect))
@@ -137,8 +156,8 @@ class Ledger(ledger.Ledger):
         last = turn + (count - 1 if self.tries_next_endpoint else 0)
         for attempt in range(turn, last):
             with contextlib.suppress(pymysql.err.MySQLError, OSError):
-                return self._through(self.endpoints[attempt % count])
-        return self._through(self.endpoints[last % count])
+                return self._through(self.endpoints[attempt % count].for_clients)
+        return self._through(self.endpoints[last % count].for_clients)
 
     def _through(self, endpoint: Endpoint, seconds: int = CLIENT_TIMEOUT_SECONDS) -> pymysql.Connection[Any]:
         return connect(endpoint, self._own, self.name, user=self.name, seconds=seconds)

@@ -9,19 +9,21 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
+import pymysql
 import pytest
 
 from components.host.priority import CPU_SHARES
-from tests.e2e import migrations
+from tests.e2e import migrations, one_server
 from tests.e2e.balancer_clients import balancer_ports, lose_the_writer, writers
 from tests.e2e.cloud import answers, docker, guests
 from tests.e2e.cluster import Cluster
 from tests.e2e.encryption import believes
 from tests.e2e.galera_service.authority import Authority
-from tests.e2e.ledger import ask
+from tests.e2e.ledger import PATIENCE_SECONDS, ask, client_ports, connect
 from tests.e2e.restore_points import restore_point
 from tests.e2e.stack import ROOT, Stack, await_condition
 from tests.e2e.witness import watched, witnessed
@@ -72,13 +74,12 @@ def sandbox_is_shared() -> bool:
 
 @pytest.fixture(scope="module")
 def configured(sandbox_is_shared: bool) -> Iterator[None]:
-    """Yield the dev stack with load balancers and backups. Its file is in the checkout, where a user's is."""
+    """Yield the dev stack with backups. Its file is in the checkout, where a user's is."""
     if FILE.exists():
         take_down(sandbox_is_shared=sandbox_is_shared)  # what a killed run left
     shutil.copy(ROOT / "Pulumi.dev.yaml", FILE)
     try:
         galera_swarm("config", "set", "servers.hostnamePrefix", "story")
-        galera_swarm("config", "set", "loadBalancer.enabled", "true")
         galera_swarm("config", "set", "backup.enabled", "true")
         # The application's migration creates a trigger.
         galera_swarm("config", "set", "database.users[0].grants[0].privileges", "[ALL]")
@@ -136,6 +137,22 @@ def test_the_first_backup_and_its_restore_test_come_by_themselves() -> None:
         return not listed["problems"] and any(backup["restoreTested"] for backup in listed["backups"])
 
     await_condition("a tested backup, and no problem", is_tested, timeout=400, every=3)
+
+
+def test_an_application_gets_the_results_of_one_server(outputs: dict[str, Any]) -> None:
+    password, ports = outputs["databaseUserPasswords"]["demo@%"], client_ports(outputs)
+    assert [port.port for port in ports] == 3 * [3306]
+    with ExitStack() as opened:
+        sessions = [
+            opened.enter_context(connect(port, password, "demo", user="demo", seconds=PATIENCE_SECONDS))
+            for port in ports
+        ]
+        assert one_server.lock_holders(sessions) == 1
+        assert one_server.first_ids(sessions) == [1, 2, 3]
+        assert one_server.sold_seats(sessions, 20) == list(range(1, 61))
+    for reader in balancer_ports(outputs, "reader"):
+        with pytest.raises(pymysql.OperationalError, match="1290"):
+            ask(reader, password, "INSERT INTO demo.numbered VALUES ()", user="demo")
 
 
 def test_a_killed_writer_loses_no_write_and_rejoins(outputs: dict[str, Any]) -> None:

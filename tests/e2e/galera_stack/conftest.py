@@ -1,4 +1,4 @@
-"""A stack with only the database. Servers are slow to prepare, so the modules here share them."""
+"""A stack with only the database and its load balancers. Servers are slow to prepare, so the modules here share them."""
 
 from collections.abc import Iterator
 
@@ -11,8 +11,8 @@ from tests.e2e.stack import Stack, dev_config, temporary_stack
 NAME = "spine"
 #: The newer generation; the stacks of the other directories are of the older one.
 SYSTEM, IMAGE = "DEBIAN_13_64", "mariadb:11.8"
-#: The keys that the tests here set themselves.
-_TESTS_OWN = {"clusterName", "members", "myCnf", "port", "rootPassword"}
+#: The keys that the tests here set themselves, or need at their default.
+_TESTS_OWN = {"clusterName", "members", "myCnf", "port", "rootPassword", "writers"}
 
 
 @pytest.fixture(scope="package")

@@ -64,9 +64,9 @@ def _up_until_synced(stack: Stack, member: str, how: signal.Signals) -> None:
 
 
 def _endpoint_of_the_first() -> Endpoint:
-    """Return the first member's address from the cloud, since there are no outputs before the first `up`."""
+    """Return the first member's own address. There are no outputs or load balancers yet."""
     (guest,) = [guest for guest in control("guests") if guest["hostname"] == "spine-1"]
-    return Endpoint("galera-1", guest["privateIp"], 3306)
+    return Endpoint("galera-1", guest["privateIp"], 13306)
 
 
 def _root_password() -> str:

@@ -27,7 +27,7 @@ def cluster(stack: Stack) -> Cluster:
 def test_the_client_of_the_readme_verifies(stack: Stack, cluster: Cluster, tmp_path: Path) -> None:
     def client_output(authority: str) -> str:
         (tmp_path / "authority.pem").write_text(authority)
-        first = cluster.endpoints[0]
+        first = cluster.endpoints[0].for_clients
         done = subprocess.run(
             [
                 *("docker", "run", "--rm", "--interactive", "--network=host", "--entrypoint=mariadb"),

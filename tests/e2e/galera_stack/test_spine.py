@@ -6,10 +6,11 @@ from pathlib import Path
 import pymysql
 import pytest
 
+from tests.e2e.balancer_clients import writers
 from tests.e2e.cloud import guests, kill_database, on_node, ordered, seen_on
 from tests.e2e.cluster import Cluster
 from tests.e2e.galera_stack.conftest import IMAGE
-from tests.e2e.ledger import Endpoint, Ledger, ask, connect, endpoints_of, synced, wsrep
+from tests.e2e.ledger import Endpoint, Ledger, ask, client_ports, connect, endpoints_of, synced, wsrep
 from tests.e2e.neighbour import only_published_ports_answer
 from tests.e2e.promotion import promoted_while_two_are_frozen
 from tests.e2e.stack import Stack, await_condition
@@ -46,12 +47,25 @@ def test_up_ends_with_three_synced_members(stack: Stack) -> None:
 def test_a_user_of_the_configuration_has_its_grants_and_no_more(stack: Stack) -> None:
     outputs = stack.outputs()
     password = outputs["databaseUserPasswords"]["demo@%"]
-    for endpoint in endpoints_of(outputs):
+    for endpoint in client_ports(outputs):
         table = f"demo.`made on {endpoint.member}`"
         for statement in (f"CREATE TABLE {table} (n INT PRIMARY KEY)", f"DROP TABLE {table}"):
             ask(endpoint, password, statement, user="demo")
         with pytest.raises(pymysql.err.OperationalError, match="denied"):
             ask(endpoint, password, "SELECT user FROM mysql.user", user="demo")
+
+
+def test_only_the_writer_accepts_its_writes_on_the_members_own_port(stack: Stack) -> None:
+    outputs = stack.outputs()
+    password, (writer,) = outputs["databaseUserPasswords"]["demo@%"], writers(outputs)
+    create = "CREATE TABLE demo.direct (n INT PRIMARY KEY)"
+    for endpoint in endpoints_of(outputs):
+        if endpoint.member == writer:
+            for statement in (create, "DROP TABLE demo.direct"):
+                ask(endpoint, password, statement, user="demo")
+        else:
+            with pytest.raises(pymysql.err.OperationalError, match="1290"):
+                ask(endpoint, password, create, user="demo")
 
 
 def test_neighbours_reach_only_published_ports(stack: Stack) -> None:
@@ -62,7 +76,8 @@ def test_neighbours_reach_only_published_ports(stack: Stack) -> None:
         f"docker network create own; {run} {IMAGE} TCP-LISTEN:7777,fork /dev/null",
     )
     try:
-        assert only_published_ports_answer(stack.outputs()) == {"cluster-checks", "galera", "own"}
+        running = only_published_ports_answer(stack.outputs())
+        assert running == {"cluster-checks", "galera", "load-balancer", "own"}
     finally:
         on_node("spine-2", "docker rm -f own; docker network rm own")
 
@@ -147,7 +162,9 @@ def test_another_datacenter_is_planned_for_one_server_and_refused_for_two(stack:
     stack.set("servers.overrides", {"spine-3": {"datacenter": "dal13"}})
     replaced = {urn.split("::")[-1] for urn in stack.changes()["replace"]}
     assert "spine-3" in replaced
-    assert all("spine-3" in name or name.startswith("galera-3") for name in replaced), replaced
+    assert all("spine-3" in name or name.startswith(("galera-3", "load-balancer-3")) for name in replaced), (
+        replaced
+    )
     stack.set("servers.overrides", {"spine-2": {"datacenter": "dal13"}, "spine-3": {"datacenter": "dal13"}})
     refused = stack.run("preview", check=False)
     assert refused.returncode != 0

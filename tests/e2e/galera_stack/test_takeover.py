@@ -11,12 +11,12 @@ from typing import Any
 import pytest
 
 from galera_swarm.settings import stack_file
-from tests.e2e.balancer_clients import balancer_ports
+from tests.e2e.balancer_clients import balancer_ports, writers
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import images_of
-from tests.e2e.ledger import Ledger, ask
+from tests.e2e.ledger import Ledger, ask, client_ports
 from tests.e2e.releases import IMAGES, checkout_of
 from tests.e2e.restore_points import await_archived, restore_point
 from tests.e2e.stack import ROOT, Stack, await_condition, temporary_stack
@@ -77,7 +77,7 @@ def volumes_and_networks(cluster: Cluster) -> set[tuple[str, str]]:
     }
 
 
-def take_over(stack: Stack) -> Ledger:
+def take_over(stack: Stack, client_host: str = "%") -> Ledger:
     """Run today's `up` under a writing client. It must replace nothing that holds data, and lose no write."""
     before = stack.outputs()
     cluster = Cluster.of(before)
@@ -86,8 +86,9 @@ def take_over(stack: Stack) -> Ledger:
 
     not_in_place = [urn for kind, urns in stack.changes().items() if kind != "update" for urn in urns]
     assert [urn for urn in not_in_place if NEVER_REPLACED.search(urn)] == []
-    with Ledger(cluster.endpoints, cluster.password) as ledger:
+    with Ledger(cluster.endpoints, cluster.password, client_host=client_host) as ledger:
         stack.up()
+        ledger.await_writes()
 
     assert len(ledger.acknowledged) > 100
     now = stack.outputs()
@@ -95,6 +96,7 @@ def take_over(stack: Stack) -> Ledger:
     same = ["servers", *(name for name in before if "Password" in name)]
     assert [name for name in same if now[name] != before[name]] == []
     assert now["database"]["clusterUuid"] == before["database"]["clusterUuid"]
+    cluster = Cluster.of(now)  # the members have moved to ports of their own
     assert kept - volumes_and_networks(cluster) == set()
     for endpoint in cluster.endpoints:
         assert ledger.lost_on(endpoint) == set()
@@ -115,6 +117,25 @@ def test_the_rows_of_7c108cc_stay_and_no_server_is_touched(tmp_path: Path) -> No
         with witnessed(cluster):
             cluster.kill(*cluster.members)
             cluster.await_recovered()
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("running_sandbox")
+def test_the_clients_of_10775433_without_load_balancers_keep_their_port_and_account(tmp_path: Path) -> None:
+    with deployed_by("10775433", tmp_path) as stack:
+        before = stack.outputs()
+        assert "loadBalancer" not in before
+        ports, password = client_ports(before), before["databaseRootPassword"]
+        (host,) = {ask(port, password, "SELECT SUBSTRING_INDEX(USER(), '@', -1)")[0][0] for port in ports}
+
+        assert take_over(stack, host).longest_pause_seconds < PAUSE_SECONDS
+
+        now = stack.outputs()
+        assert (now["database"]["writers"], len(writers(now)), client_ports(now)) == ("one", 1, ports)
+        for port in ports:
+            with Ledger([port], password, client_host=host) as ledger:
+                ledger.await_writes()
+        assert ask(ports[0], password, "SELECT Host FROM mysql.user WHERE User = 'ledger'") == [(host,)]
 
 
 def backup_command(stack: Stack, *words: str) -> str:
@@ -186,6 +207,7 @@ def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release:
         # Old load balancers follow the writer from old members to new members.
         with Ledger(balancer_ports(outputs, "writer"), cluster.password, name="balanced") as balanced:
             ledger = take_over(stack)
+        cluster = Cluster.of(stack.outputs())
         print(f"longest pause behind the load balancers: {balanced.longest_pause_seconds:.1f} s")
 
         assert scraped(outputs, watched_at) == samples

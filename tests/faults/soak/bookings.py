@@ -12,11 +12,15 @@ from providers.galera.sql import rows
 from tests.e2e.ledger import Endpoint, ask, connect
 
 _TIMEOUT_SECONDS, _PACE = 15, 0.3
+#: An ordinary account, since root can write on a member that is not the writer.
+_USER, _PASSWORD = "booking", "B00king-word"
 _SCHEMA = (
     "CREATE DATABASE IF NOT EXISTS booking",
     "CREATE TABLE IF NOT EXISTS booking.shows (id INT PRIMARY KEY)",
     "INSERT IGNORE INTO booking.shows VALUES (1)",
     "CREATE TABLE IF NOT EXISTS booking.seats (id SERIAL PRIMARY KEY, seat INT, KEY (seat))",
+    f"CREATE USER IF NOT EXISTS {_USER} IDENTIFIED BY '{_PASSWORD}'",
+    f"GRANT SELECT, INSERT, UPDATE ON booking.* TO {_USER}",
 )
 _LAST_SEAT = "SELECT COALESCE(MAX(seat), 0), @@wsrep_node_name FROM booking.seats"
 
@@ -48,8 +52,8 @@ class Bookings:
         while not self._ended.wait(_PACE):
             with (
                 suppress(pymysql.Error, OSError),
-                connect(next(self._writers), self._password, seconds=_TIMEOUT_SECONDS) as writer,
-                connect(next(self._readers), self._password, seconds=_TIMEOUT_SECONDS) as reader,
+                connect(next(self._writers), _PASSWORD, user=_USER, seconds=_TIMEOUT_SECONDS) as writer,
+                connect(next(self._readers), _PASSWORD, user=_USER, seconds=_TIMEOUT_SECONDS) as reader,
             ):
                 while not self._ended.wait(_PACE):
                     seat = self._sell(writer)

@@ -9,7 +9,7 @@ from typing import Any
 
 import pymysql
 
-from tests.e2e.balancer_clients import balancer_ports
+from tests.e2e.balancer_clients import balancer_ports, writer_ports
 from tests.e2e.ledger import Endpoint, connect
 from tests.faults.soak.record import ACCOUNTS, Contents, Kind, Record, parties
 
@@ -45,7 +45,7 @@ class Clients:
     def __init__(self, outputs: dict[str, Any], record: Record, number: int) -> None:
         self.record, self._table = record, f"round_{number}"
         self._password = outputs["databaseRootPassword"]
-        self._writers = itertools.cycle(balancer_ports(outputs, "writer"))
+        self._writers = itertools.cycle(writer_ports(outputs))
         self._readers = itertools.cycle(balancer_ports(outputs, "reader"))
         self._ended = threading.Event()
 

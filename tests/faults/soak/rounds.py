@@ -9,7 +9,7 @@ from dataclasses import replace
 
 import pymysql
 
-from tests.e2e.balancer_clients import balancer_ports
+from tests.e2e.balancer_clients import balancer_ports, writer_ports
 from tests.e2e.cluster import Member
 from tests.e2e.pools import LEADER, Pools, create_account, double_holders
 from tests.e2e.stack import ROOT, await_condition
@@ -72,7 +72,8 @@ class Round:
         started, clients = time.time(), Clients(self.site.outputs, self.record, self.number)
         create_account(self.site.cluster.endpoints[0], self.site.cluster.password)
         writers, readers = (balancer_ports(self.site.outputs, port) for port in ("writer", "reader"))
-        pools, bookings = Pools(writers), Bookings(writers, readers, self.site.cluster.password)
+        pools = Pools(writers)
+        bookings = Bookings(writer_ports(self.site.outputs), readers, self.site.cluster.password)
         with ThreadPoolExecutor() as pool:
             with clients.running(), pools.running(), bookings.running():
                 pools.await_commits(pools.locks, PATIENCE_SECONDS)
