@@ -51,6 +51,7 @@ def busy(bare: Stage) -> None:
         stack.program = today
         stack.set("database.failureDetection", "tolerant")  # as in a new stack
         stack.up()
+        del stage.cluster  # the members have moved to ports of their own
         with stage.attempt():
             _killed_member(stage, before)
         for part in (_balancer_restarts, _rolling_restart, _restarts_with_backup_services):
@@ -116,8 +117,6 @@ def lost_quorum(log: str) -> bool:
 def _balancer_restarts(stage: Stage) -> None:
     """Restart the three load balancers, each with different clients (`cases`), by changing a setting."""
     stack, password = stage.stack, stage.cluster.password
-    stack.set("loadBalancer.enabled", True)
-    stack.up()
     ports = balancer_ports(stack.outputs(), "writer")
     stack.set("loadBalancer.maxConnections", 1000)
     cases = ("no client (the floor)", "a pool and a writer", "a pool and an endless transaction")

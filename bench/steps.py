@@ -32,10 +32,9 @@ from bench.import_time import import_time
 from bench.replication import replication
 from bench.stage import Stage, timed
 from bench.typed import typed
-from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e import pools
 from tests.e2e.balancer_clients import balancer_ports, writers
-from tests.e2e.cloud import bring_images, sandbox
+from tests.e2e.cloud import sandbox
 from tests.e2e.ledger import Ledger, connect
 from tests.e2e.stack import ROOT, EngineFailedError
 from tests.e2e.witness import witnessed
@@ -111,9 +110,6 @@ def load_balancer(stage: Stage) -> None:
     """Measure a client behind the load balancers' writer port, while the writer is killed and a
     change rolls.
     """
-    bring_images(LoadBalancer().image)
-    stage.stack.set("loadBalancer.enabled", True)
-    stage.note("balancer", "added to the running cluster", timed(stage.stack.up))
     outputs, cluster = stage.stack.outputs(), stage.cluster
     entrances = balancer_ports(outputs, "writer")
     with witnessed(cluster, entrances) as witness:

@@ -21,7 +21,7 @@ _GALERA_SWARM = (sys.executable, "-m", "galera_swarm")
 
 
 def typed(stage: Stage) -> None:
-    """Measure the commands on the dev stack, and again with load balancers, backups and monitoring."""
+    """Measure the commands on the dev stack, and again with backups and monitoring."""
     helps = [timed(partial(run_command, (*_GALERA_SWARM, "--help"))) for _ in range(PAIRS)]
     stage.note("typed", "galera-swarm --help", statistics.median(helps), target=0.3)
     stack = Stack(name=NAME, config_file=ROOT / f"Pulumi.{NAME}.yaml", config=dev_config())
@@ -29,9 +29,9 @@ def typed(stage: Stage) -> None:
     with sandbox_up():
         try:
             _compare(stage, "dev stack")
-            for service in ("loadBalancer", "backup", "monitoring"):
+            for service in ("backup", "monitoring"):
                 stack.set(f"{service}.enabled", True)
-            _compare(stage, "with load balancers, backups and monitoring")
+            _compare(stage, "with backups and monitoring")
         finally:
             stack.take_away()
             stack.config_file.unlink(missing_ok=True)

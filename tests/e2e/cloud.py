@@ -15,6 +15,7 @@ from galera_swarm.sandbox.cli import serving
 from galera_swarm.sandbox.nodes.layout import GUEST_LABEL, checkout_layout
 from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from galera_swarm.settings.model.servers import DEFAULT_OS
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -62,7 +63,7 @@ def sandbox_up() -> Iterator[None]:
                 _BROUGHT_UP.unlink(missing_ok=True)  # a sandbox left by a killed run may be in use by now
             fcntl.flock(users, fcntl.LOCK_SH)
             if not answers():
-                images = (Database().effective_image, Backup().agent_image)
+                images = (Database().effective_image, LoadBalancer().image, Backup().agent_image)
                 started = sandbox("up", *(f"--image={image}" for image in images), "--os", DEFAULT_OS)
                 output = f"the sandbox does not start:\n{started.stdout}\n{started.stderr}"
                 assert started.returncode == 0, output

@@ -182,7 +182,8 @@ def test_the_client_fails_over_without_a_virtual_ip(site: Site) -> None:
 
 
 def test_the_client_fails_over_without_load_balancers(site: Site) -> None:
-    assert_fails_over(site, {}, site.cluster.members[0].name, 3306)
+    first = site.cluster.members[0]
+    assert_fails_over(site, {}, first.name, first.endpoint.port)
 
 
 def test_a_row_that_one_member_lacks_fails_the_drill(site: Site) -> None:

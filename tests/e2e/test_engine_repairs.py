@@ -9,7 +9,6 @@ import pytest
 from galera_swarm.cli.operations.deploy.engine_run import EngineStack
 from galera_swarm.cli.operations.lifecycle.teardown import remove_services_at_once
 from galera_swarm.settings.model.etcd import Etcd
-from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.broken_servers import FLUSH_FILTER
 from tests.e2e.cloud import bring_images
 from tests.e2e.stack import await_condition
@@ -131,10 +130,9 @@ def test_a_task_that_a_worker_got_on_a_full_disk(site: Site) -> None:
 
 @pytest.fixture(scope="module")
 def servers(site: Site) -> list[Server]:
-    """The first three servers, which from now on also run etcd and load balancers."""
-    bring_images(Etcd().image, LoadBalancer().image, timeout=1500)
+    """The first three servers, which from now on also run etcd."""
+    bring_images(Etcd().image, timeout=1500)
     site.stack.set("etcd.enabled", True)
-    site.stack.set("loadBalancer.enabled", True)
     site.repeat_up(times=1)
     return site.servers()[:3]
 

@@ -211,7 +211,8 @@ def test_the_owners_things_are_left_alone_and_only_the_stacks_ports_are_closed(s
     assert settings == {"labels": ["owner=somebody"], "log-opts": {"max-size": "7m"}}
     first, third = site.entries["db-1"]["host"], site.entries["db-3"]
     assert [answers(first, port) for port in (8080, 3306, 2377)] == [True, True, False]
-    assert [answers(third[side], 3306) for side in ("privateIp", "host")] == [True, False]
+    for port in (3306, 13306):
+        assert [answers(third[side], port) for side in ("privateIp", "host")] == [True, False]
 
 
 def test_doctor_finds_an_overlay_network_that_loses_large_packets(site: Site) -> None:
@@ -227,7 +228,9 @@ def test_a_reboot_starts_no_container_on_the_way_down_and_brings_the_member_back
     site.reboot("db-3")
     site.assert_orderly_reboot("db-3")
     third = site.entries["db-3"]
-    assert [answers(third[side], 3306) for side in ("privateIp", "host")] == [True, False]
+    await_condition("its load balancer", lambda: answers(third["privateIp"], 3306), 120)
+    for port in (3306, 13306):
+        assert [answers(third[side], port) for side in ("privateIp", "host")] == [True, False]
 
 
 @pytest.mark.long

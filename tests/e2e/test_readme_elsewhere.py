@@ -10,6 +10,7 @@ import pytest
 from galera_swarm.sandbox.nodes.image_sources import RELEASES, TRIXIE, Release
 from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import bring_images, sandbox
 from tests.e2e.fresh_machine import FreshMachine, Terminal, fresh_machine
 from tests.e2e.readme import ANSWERS, blocks, follow_as_root
@@ -36,7 +37,13 @@ def ordinary_user(running_sandbox: None) -> Iterator[FreshMachine]:
 
 def existing_servers(machine: FreshMachine, public_key: Path) -> dict[str, object]:
     """Create servers that accept a new SSH key of the user, and return a stack file that lists them."""
-    bring_images(Database().effective_image, Backup().image, Backup().store_image, Backup().agent_image)
+    bring_images(
+        Database().effective_image,
+        LoadBalancer().image,
+        Backup().image,
+        Backup().store_image,
+        Backup().agent_image,
+    )
     new_key = "ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519; cat ~/.ssh/id_ed25519.pub"
     public_key.write_text(machine.run(f"mkdir -m 700 ~/.ssh; {new_key}", user=machine.user))
     servers = []

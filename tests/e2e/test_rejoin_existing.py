@@ -13,6 +13,7 @@ from galera_swarm.sandbox.nodes.layout import checkout_layout
 from galera_swarm.sandbox.nodes.plain import plain_servers
 from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
+from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.broken_servers import FLUSH_FILTER, HUNG, LOCKED
 from tests.e2e.cloud import bring_images, sandbox
 from tests.e2e.rejoin_steps import TABLE_FILE, assert_three_managers, await_rows, cause, run, write
@@ -30,7 +31,7 @@ class ExistingSite(Site):
         key, entries, dev = self.directory / "key", [], dev_config()
         key.unlink(missing_ok=True)
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", str(key)], check=True)
-        bring_images(Database().effective_image, Backup().agent_image)
+        bring_images(Database().effective_image, LoadBalancer().image, Backup().agent_image)
         for number, (name, shape) in enumerate(SHAPES.items(), 1):
             done = sandbox("plain", "add", name, f"--key={key}.pub", "--reinstall", *shape)
             assert done.returncode == 0, done.stderr

@@ -10,7 +10,6 @@ from bench import results
 from bench.machine import describe_machine, machine
 from bench.results import Figure
 from galera_swarm.settings.model.etcd import Etcd
-from galera_swarm.settings.model.load_balancer import LoadBalancer
 from galera_swarm.workstation.terminal.device import PIPE
 from galera_swarm.workstation.terminal.layout import lay_out
 from tests.e2e.cloud import bring_images, sandbox_up
@@ -20,11 +19,11 @@ from tests.e2e.stack import temporary_stack
 from tests.faults.overlay import await_direct_links
 
 #: Images beside the database's, and what the stack's config says, for each of the database's modes.
-#: A test gets `balanced` only if it asks for it.
+#: A test gets `direct` only if it asks for it.
 _MODES: dict[str, tuple[list[str], dict[str, Any]]] = {
     "ordered": ([], {}),
     "homogeneous": ([Etcd().image], {"database__mode": "homogeneous", "etcd__enabled": True}),
-    "balanced": ([LoadBalancer().image], {"loadBalancer__enabled": True}),
+    "direct": ([], {"database__writers": "all", "loadBalancer__enabled": False}),
 }
 #: The measurements of all tests in this run, in every mode.
 MEASURED = pytest.StashKey[list[Figure]]()

@@ -7,9 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from bench.results import Figure
-from components.load_balancer.config import WRITER_PORT
 from tests.e2e.cluster import Cluster, Member, of_service
-from tests.e2e.ledger import Endpoint
 from tests.e2e.witness import witnessed
 from tests.faults.partitions import apart
 
@@ -21,13 +19,13 @@ FLAPS = [(11, 12, 13), (14, 9, 9, 9, 9), (16, 12, 18), (12, 12, 12, 12)]
 SECONDS_BETWEEN_CUTS = 2
 
 
-def killed_together(cluster: Cluster, endpoints: list[Endpoint]) -> tuple[float, float]:
+def killed_together(cluster: Cluster) -> tuple[float, float]:
     """Kills all members' containers; the seconds without a write, and until all are Synced."""
 
     def kill(member: Member) -> None:
         cluster.on(member, f"docker kill $(docker ps -q --filter {of_service(member)})")
 
-    with witnessed(cluster, endpoints) as witness, ThreadPoolExecutor(len(cluster.members)) as pool:
+    with witnessed(cluster) as witness, ThreadPoolExecutor(len(cluster.members)) as pool:
         begun = time.monotonic()
         list(pool.map(kill, cluster.members))
         cluster.await_synced()
@@ -38,14 +36,9 @@ def killed_together(cluster: Cluster, endpoints: list[Endpoint]) -> tuple[float,
     return witness.longest_pause_seconds, took
 
 
-@pytest.mark.parametrize("cluster", ["ordered", "balanced"], indirect=True)
-def test_twenty_rounds_of_all_members_killed(
-    cluster: Cluster, measured: list[Figure], request: pytest.FixtureRequest
-) -> None:
-    endpoints = cluster.endpoints
-    if request.node.callspec.params["cluster"] == "balanced":
-        endpoints = [Endpoint(endpoint.member, endpoint.host, WRITER_PORT) for endpoint in endpoints]
-    pauses, synced = zip(*(killed_together(cluster, endpoints) for _ in range(ROUNDS)), strict=True)
+@pytest.mark.parametrize("cluster", ["ordered", "direct"], indirect=True)
+def test_twenty_rounds_of_all_members_killed(cluster: Cluster, measured: list[Figure]) -> None:
+    pauses, synced = zip(*(killed_together(cluster) for _ in range(ROUNDS)), strict=True)
     step = f"all containers killed, {ROUNDS} rounds"
     measured += [
         Figure(step=step, what="no write acknowledged, median", value=statistics.median(pauses), target=7.0),

@@ -50,6 +50,7 @@ def test_every_server_leads_to_the_same_writer_and_keeps_a_host_on_one_reader(
                 members.add(str(cursor.fetchall()[0][0]))
             connection.close()
         assert len(members) == 1
+        assert members != writers(outputs)
 
 
 def test_the_statistics_page_needs_its_password_and_shows_only_the_members(

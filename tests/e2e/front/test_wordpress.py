@@ -267,6 +267,8 @@ def test_switching_the_site_off_keeps_the_posts_and_the_uploads(
     stack: Stack, outputs: dict[str, Any]
 ) -> None:
     stack.set("wordpress", {"enabled": False})
+    stack.set("database.writers", "all")  # the load balancers must first give the clients' port back
+    stack.up()
     stack.set("loadBalancer", {"enabled": False})
     stack.up()
     assert not {"wordpress", "loadBalancer"} & set(stack.outputs())
@@ -279,7 +281,7 @@ def test_switching_the_site_off_keeps_the_posts_and_the_uploads(
         "docker service ls --format '{{.Name}}'; docker config ls; docker secret ls",
     ).split()
     assert not [name for name in listed if name.startswith(("wordpress", "load-balancer"))], listed
-    cluster = Cluster.of(outputs)
+    cluster = Cluster.of(stack.outputs())
     assert cluster.synced()
     assert cluster.ask(cluster.members[0], "SELECT COUNT(*) FROM wordpress.wp_users") == [(1,)]
     assert stack.changes() == {}

@@ -1,4 +1,4 @@
-"""A stack with only the database and its load balancers. Servers are slow to prepare, so the modules here share them."""
+"""A stack with only the default services. Servers are slow to prepare, so the modules here share them."""
 
 from collections.abc import Iterator
 

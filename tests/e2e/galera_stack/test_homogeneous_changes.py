@@ -61,9 +61,11 @@ def test_five_become_seven_by_a_second_service_while_a_change_rolls(stack: Stack
     assert [member.name for member in grown.members[:5]] == [
         f"galera-equal-{number}" for number in range(1, 6)
     ]
-    assert [(member.name, member.endpoint.port) for member in grown.members[5:]] == [
-        ("galera-scale-equal-2", 3307),
-        ("galera-scale-equal-3", 3307),
+    assert [
+        (member.name, member.endpoint.port, member.endpoint.client_port) for member in grown.members[5:]
+    ] == [
+        ("galera-scale-equal-2", 13307, 3307),
+        ("galera-scale-equal-3", 13307, 3307),
     ]
     assert synced(grown.endpoints, grown.password)
     assert histories(grown) == {cluster.uuid}

@@ -84,7 +84,8 @@ def test_no_secret_is_in_a_log_an_environment_or_the_open_state(stack: Stack) ->
 
 def test_neighbours_reach_only_published_ports(stack: Stack) -> None:
     """Those of the database and of etcd. Consul's agents have the servers' own network."""
-    assert only_published_ports_answer(stack.outputs()) == {"cluster-checks", "etcd", "galera"}
+    running = only_published_ports_answer(stack.outputs())
+    assert running == {"cluster-checks", "etcd", "galera", "load-balancer"}
 
 
 def test_a_member_that_is_desynced_or_killed_leaves_the_answer_and_comes_back(stack: Stack) -> None:

@@ -71,7 +71,6 @@ def source_setting(stack: Stack) -> dict[str, Any]:
     authority = stack.outputs()["databaseAuthority"]
     return {
         "host": balancers(stack),
-        "port": WRITER,
         "user": "standby",
         "password": PASSWORD,
         "authority": authority,

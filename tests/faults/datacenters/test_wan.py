@@ -90,7 +90,11 @@ def test_ten_minutes_under_load(sites: Sites, measured: list[Figure]) -> None:
     pause = max(ledger.longest_pause_seconds for ledger in ledgers)
     measured.append(Figure(step="three datacenters, ten minutes", what=PAUSE, value=pause, note=note))
     assert after == before
-    assert set(readers) == {tuple(sites.hosts)}, f"reads left their datacenter: {readers}"
+    (writing_member,) = writers(sites.outputs)
+    for reached in readers:
+        for own, member in zip(sites.hosts, reached, strict=True):
+            assert member != writing_member, f"reads went to the writer: {readers}"
+            assert own in (member, writing_member), f"reads left a datacenter that has a reader: {readers}"
 
 
 def test_the_writers_datacenter_is_lost(sites: Sites, measured: list[Figure]) -> None:

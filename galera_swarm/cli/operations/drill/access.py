@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from galera_swarm.cli.client.hosts import targets
 from galera_swarm.cli.client.member_sql import member_sql
 from galera_swarm.cli.client.members import SSH_SECONDS, members_of
-from galera_swarm.cli.client.outputs import Outputs
+from galera_swarm.cli.client.outputs import Outputs, member_port
 from galera_swarm.cli.operations.drill.crash import Victim
 from galera_swarm.cli.operations.drill.ledger import CLIENT_TIMEOUT_SECONDS
 from providers.galera.sql import is_read_only, rows, sql
@@ -101,7 +101,7 @@ class Client:
             ]
         else:
             listed = [
-                (servers[endpoint["member"]], endpoint["host"], endpoint["port"])
+                (servers[endpoint["member"]], endpoint["host"], member_port(endpoint))
                 for endpoint in outputs["database"]["endpoints"]
             ]
         # Only the members' servers have the CA that verifies them. One more address is enough to fail over.
