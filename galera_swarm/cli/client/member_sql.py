@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from galera_swarm.cli.client.outputs import Outputs, member_port
 from providers.galera.errors import GaleraError
+from providers.galera.sql import member_port as published_port
 from providers.galera.sql import rows, sql
 from providers.ssh import Session
 
@@ -25,10 +26,13 @@ def member_sql(
 ) -> Iterator[SqlConnection]:
     """Yield root's connection to the member on this server. The options and errors are those of `sql`.
 
-    The outputs are stale until an `up` that moves the ports has finished. A load balancer may then have the
-    member's port, and lead to the writer.
+    The outputs are stale until an `up` that moves the ports has finished, so Docker is asked. If it gives no
+    answer, the stored port may be a load balancer's, and lead to the writer.
     """
-    (port,) = (member_port(entry) for entry in outputs["database"]["endpoints"] if entry["member"] == member)
+    (stored,) = (
+        member_port(entry) for entry in outputs["database"]["endpoints"] if entry["member"] == member
+    )
+    port = published_port(server, stored)
     with sql(server, port, password, for_scripts=for_scripts, writes=writes) as connection:
         ((reached,),) = rows(connection, "SELECT @@wsrep_node_name")
         if reached != member:

@@ -5,7 +5,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from galera_swarm.cli.client.outputs import Outputs
+from galera_swarm.cli.client.outputs import Outputs, has_one_writer
 from galera_swarm.cli.status.view import View
 from galera_swarm.workstation.terminal.layout import Table
 from providers.containers import NOT_RUNNING, require_container
@@ -65,7 +65,9 @@ def ask_balancer(session: Session, hostname: str, service: str, outputs: Outputs
         return BalancerNow(server=hostname, state="not running")
     if answer.exit_status != 0:
         return BalancerNow(server=hostname, state="does not answer")
-    return read_statistics(hostname, answer.stdout)
+    now = read_statistics(hostname, answer.stdout)
+    falls_back = now.readers == "none" and has_one_writer(outputs)
+    return replace(now, readers=now.writer) if falls_back else now
 
 
 def _ask_server(session: Session, hostname: str, service: str, outputs: Outputs) -> BalancerNow:
