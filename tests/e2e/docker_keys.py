@@ -30,6 +30,7 @@ REACHING: Mapping[str, Mapping[str, Any]] = {
         "image": _DEFAULT.database.effective_image,
         "members": 3,
         "clusterName": "shop",
+        "writers": "one",
         "port": 3316,
         "myCnf": "[mariadb]\nslow_query_log_file = tried.log\n",
         "memoryMb": 1024,

@@ -20,6 +20,7 @@ from components.load_balancer.config import (
     statistics_page,
 )
 from galera_swarm.settings.model.load_balancer import LoadBalancer
+from galera_swarm.settings.writers import WRITERS_VARIABLE
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import (
     DEFAULT_TIMEOUTS,
@@ -62,6 +63,7 @@ class Balancers:
             wan=segment is not None,
             client_address=client_address,
             tolerant=set(DEFAULT_TIMEOUTS) <= set(self.members.settings),
+            database_ports=(3306,) if f"{WRITERS_VARIABLE}=one" in self.members.settings else (),
         )
         token = (self.members.scratch / "secrets" / "galera_exchange_token").read_text().strip()
         config = configuration(plan) + statistics_page(PASSWORD, metrics=True)

@@ -136,9 +136,16 @@ def refreshed(engine: FakeEngine, service: str) -> FakeEngine:
     return found
 
 
-def test_a_single_ephemeral_member_with_etcd_can_grow(stacks: Stacks) -> None:
-    engine, asked = changed(stacks, stacks.deployed(EPHEMERAL | {"database.members": 1}), EPHEMERAL)
+@pytest.mark.parametrize("layout", [{"database.writers": "all"}, {"loadBalancer.enabled": True}], ids=str)
+def test_a_single_ephemeral_member_with_etcd_can_grow(stacks: Stacks, layout: Keys) -> None:
+    alone = stacks.deployed(EPHEMERAL | layout | {"database.members": 1})
+    engine, asked = changed(stacks, alone, EPHEMERAL | layout)
     assert (engine[SERVICE, "galera"].operation, asked) == ("same", "")
+
+
+def test_a_single_ephemeral_member_keeps_its_port_until_it_has_grown(stacks: Stacks) -> None:
+    with pytest.raises(pulumi.RunError, match=r"set database\.writers: all until there are several members"):
+        changed(stacks, stacks.deployed(EPHEMERAL | {"database.members": 1}), EPHEMERAL)
 
 
 @pytest.mark.parametrize("change", [{"database.storage": "persistent"}, {"host.logMaxFiles": 3}])

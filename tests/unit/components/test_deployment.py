@@ -23,6 +23,7 @@ from galera_swarm.settings.deployed import deployed_resources
 from tests.unit.components.all_services import EVERYTHING
 from tests.unit.components.fake_engine import FakeEngine, opened, run
 from tests.unit.components.stacks import COMMAND, GUEST, IMAGE, SERVICE, SYNCED, USER, Stacks, touched
+from tests.unit.settings.config import NO_BALANCER
 
 Own = Callable[[Deployment], object]
 DATA = Volume(name="notes", target="/data")
@@ -55,7 +56,7 @@ def pinned(stacks: Stacks) -> FakeEngine:
 
 @pytest.mark.parametrize(
     ("changes", "overlay"),
-    [({}, "galera-1:3306 galera-members:3306"), (BALANCED, "load-balancer:6446 load-balancer:6447")],
+    [(NO_BALANCER, "galera-1:3306 galera-members:3306"), (BALANCED, "load-balancer:6446 load-balancer:6447")],
 )
 def test_the_access_agrees_with_the_outputs(stacks: Stacks, changes: dict[str, Any], overlay: str) -> None:
     def own(infra: Deployment) -> None:
@@ -67,7 +68,7 @@ def test_the_access_agrees_with_the_outputs(stacks: Stacks, changes: dict[str, A
             database.password("shop")
 
     outputs = opened(deployed(stacks, own, changes).outputs)
-    readers = outputs["loadBalancer"]["reader"] if changes else outputs["database"]["endpoints"]
+    readers = outputs["loadBalancer"]["reader"] if changes == BALANCED else outputs["database"]["endpoints"]
     assert outputs["readers"] == [f"{reader['host']}:{int(reader['port'])}" for reader in readers]
     assert outputs["login"] == [outputs["databaseUserPasswords"]["demo@%"], outputs["databaseAuthority"]]
 

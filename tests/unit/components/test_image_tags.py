@@ -25,7 +25,7 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 def found(changes: dict[str, Any], images: dict[str, str]) -> list[Problem]:
-    images = {"backup.agentImage": "python:3.13-slim", **images}
+    images = {"backup.agentImage": "python:3.13-slim", "loadBalancer.image": "haproxy:3.2", **images}
     outcome = parse(
         spoil({**changes, **NO_BACKUPS}),
         "dev",

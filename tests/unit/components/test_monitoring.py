@@ -28,6 +28,7 @@ from tests.unit.components.stacks import (
     touched,
 )
 from tests.unit.docs.pages import anchors
+from tests.unit.settings.config import NO_BALANCER
 
 ON: dict[str, Any] = {"monitoring.enabled": True}
 WITH_OTHERS: dict[str, Any] = {
@@ -100,7 +101,7 @@ def test_everybody_with_figures_is_asked(on: FakeEngine) -> None:
 
 
 def test_who_is_off_is_not_asked(stacks: Stacks) -> None:
-    assert set(asked(stacks.deployed(ON))) == {
+    assert set(asked(stacks.deployed({**ON, **NO_BALANCER}))) == {
         "member",
         "checks",
         "server",
@@ -114,7 +115,7 @@ def test_members_that_share_a_service_are_asked_at_their_servers(stacks: Stacks)
     engine = stacks.deployed({**ON, "database.mode": "homogeneous", "etcd.enabled": True})
     addresses = [server["privateIp"] for server in engine.outputs["servers"]]
     assert asked(engine)["member"] == [
-        (f"{address}:3306", f"galera-db-{n}", f"db-{n}") for n, address in enumerate(addresses, 1)
+        (f"{address}:13306", f"galera-db-{n}", f"db-{n}") for n, address in enumerate(addresses, 1)
     ]
 
 

@@ -51,6 +51,8 @@ class TestNames:
             "galera-swarm:stack:Settings destroy-guard",
             f"{IMAGE} database-image",
             f"{IMAGE} backup-agent-image",
+            f"{IMAGE} load-balancer-image",
+            "galera-swarm:load-balancer:LoadBalancer load-balancer",
             "galera-swarm:galera:ClusterChecks cluster-checks",
             "pulumi-python:dynamic/softlayer:SshKey ssh-key",
             "pulumi:providers:docker docker",
@@ -103,6 +105,8 @@ class TestOutputs:
             "databaseAuthority",
             "databaseRootPassword",
             "databaseUserPasswords",
+            "loadBalancer",
+            "loadBalancerStatsPassword",
             "access",
             "topology",
             "userSettings",
@@ -120,13 +124,19 @@ class TestOutputs:
         assert outputs["swarm"] == {"managers": ["db-1", "db-2", "db-3"], "workers": []}
         assert outputs["database"] == {
             "mode": "ordered",
+            "writers": "one",
             "version": "10.11.11-MariaDB",
             "clusterName": "galera",
             "clusterUuid": "5f0c3ad2-c6f2-11f0-9d6e-0242ac110002",
             "size": 3,
             "state": "Synced",
             "endpoints": [
-                {"member": f"galera-{number}", "host": f"10.141.0.{9 + number}", "port": 3306}
+                {
+                    "member": f"galera-{number}",
+                    "host": f"10.141.0.{9 + number}",
+                    "port": 3306,
+                    "memberPort": 13306,
+                }
                 for number in (1, 2, 3)
             ],
             "authority": outputs["databaseAuthority"],

@@ -86,6 +86,7 @@ class TestGrowth:
             *shown(*stacks.first(3).of_type(INIT, NODE, SYNCED, DATABASE, USER, GUARD, SETTLED)),
             *(f"{COMMAND} db-{number}-neighbours" for number in (1, 2, 3)),
             *(f"pulumi-python:dynamic/swarm:SwarmPeers db-{number}-peers" for number in (1, 2, 3)),
+            *shown(*stacks.first(3).of_type("pulumi-python:dynamic/load-balancer:ServingBalancer")),
             f"{CERTIFICATE} galera-certificate",
             "pulumi-python:dynamic/swarm:SwarmHeartbeat swarm-heartbeat",
             "pulumi-python:dynamic/swarm:RunningService cluster-checks-running",

@@ -107,6 +107,7 @@ NUMBERS = {"tor01": 25, "mon01": 48, "wdc04": 94}
 
 NO_BACKUPS = {"backup.enabled": False}
 BALANCER = {"loadBalancer.enabled": True}
+NO_BALANCER = {"database.writers": "all", "loadBalancer.enabled": False}
 SITE = {
     **BALANCER,
     "wordpress.enabled": True,

@@ -57,7 +57,12 @@ def test_needs_lists_each_image_and_system_once(tmp_path: Path, capsys: pytest.C
     assert main(["needs", "--stack", "test", "--root", str(tmp_path)]) == 0
     first, *rest = capsys.readouterr().out.splitlines()
     assert first.startswith("image mariadb:")
-    assert rest == [*(f"image {image}" for image in OF_BACKUPS), "os DEBIAN_13_64", "os UBUNTU_24_64"]
+    assert rest == [
+        "image haproxy:3.2",
+        *(f"image {image}" for image in OF_BACKUPS),
+        "os DEBIAN_13_64",
+        "os UBUNTU_24_64",
+    ]
 
 
 def test_problems_are_listed_with_exit_status_1(check, capsys: pytest.CaptureFixture[str]) -> None:
@@ -115,11 +120,14 @@ def test_the_images_of_a_stack_that_is_up_stay(
 ) -> None:
     assert check(SOUND_FILE) == 0
     command = ["images", "--stack", "test", "--root", str(tmp_path)]
-    for state, image in (({"deployment": {"resources": STATE}}, "mariadb:10.11"), ({}, "mariadb:11.8")):
+    for state, images in (
+        ({"deployment": {"resources": STATE}}, ("mariadb:10.11", "haproxy:2.6")),
+        ({}, ("mariadb:11.8", "haproxy:3.2")),
+    ):
         capsys.readouterr()
         monkeypatch.setattr(sys, "stdin", io.StringIO(json.dumps(state)))
         assert main([*command, "--running", "-"]) == 0
-        assert capsys.readouterr().out.splitlines() == [image, *OF_BACKUPS]
+        assert capsys.readouterr().out.splitlines() == [*images, *OF_BACKUPS]
     monkeypatch.setattr(sys, "stdin", io.StringIO("half a st"))
     assert main([*command, "--running", "-"]) == 1
     assert "not a Pulumi state export" in capsys.readouterr().err

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from galera_swarm.settings import catalogue
 from galera_swarm.settings.datacenters import segments
 from galera_swarm.settings.model import StackConfig
-from tests.unit.settings.config import MISSING, NUMBERS, THREE, sound, spoil
+from tests.unit.settings.config import MISSING, NO_BALANCER, NUMBERS, THREE, sound, spoil
 
 
 def ordered(places: Sequence[str], count: int = 3, **more: Any) -> dict[str, Any]:
@@ -40,7 +40,7 @@ def test_a_softlayer_datacenter_has_its_number_whatever_the_others_are(places: l
 
 def test_names_that_collide_get_different_segments_and_the_earlier_keeps_its_own() -> None:
     names = [f"room {n}" for n in range(100)]
-    found = segments(sound(existing(*names)).config)
+    found = segments(sound(spoil(NO_BALANCER, existing(*names))).config)
     assert len(set(found.values())) == 100
     assert set(found.values()) <= set(range(1, 255))
     assert segments(sound(existing(*names[:50])).config).items() <= found.items()

@@ -7,7 +7,7 @@ import pytest
 from galera_swarm.settings import default_tls
 from galera_swarm.settings.default_tls import NEW, MemberTls
 from tests.unit.components.stacks import BOOTSTRAP, GUARD, SERVICE
-from tests.unit.settings.config import problems_of, sound, spoil
+from tests.unit.settings.config import NO_BALANCER, problems_of, sound, spoil
 
 NONE = MemberTls()
 CLIENTS = MemberTls(clients="optional")
@@ -116,7 +116,8 @@ PUBLIC_READER = {**BALANCER, "host.publicPorts": [{"port": 6447, "sources": OFFI
         ({"host.firewall": False}, "required"),
         ({"host.firewall": False, "servers.securityGroup": True}, "optional"),
         ({**BALANCER, "loadBalancer.public": ["stats"]}, "optional"),
-        ({"host.publicPorts": [{"port": 443}, {"port": 6446}]}, "optional"),
+        ({**NO_BALANCER, "host.publicPorts": [{"port": 443}, {"port": 6446}]}, "optional"),
+        ({"host.publicPorts": [{"port": 6446}]}, "required"),
         ({**PUBLIC_READER, "servers.privateOnly": True, "cloud.sshOver": "private"}, "optional"),
     ],
 )

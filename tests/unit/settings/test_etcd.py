@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.settings.config import NO_BACKUPS, problems_of, sound, spoil
+from tests.unit.settings.config import NO_BACKUPS, NO_BALANCER, problems_of, sound, spoil
 
 ON = {"servers.count": 5, "etcd.enabled": True}
 
@@ -65,8 +65,8 @@ def test_ports_servers_and_steps_matter_only_while_it_is_on() -> None:
 
 
 def test_its_image_is_needed_only_while_it_is_on() -> None:
-    assert sound(spoil(NO_BACKUPS)).images == ("mariadb:11.8", "python:3.13-slim")
-    assert sound(spoil({**ON, **NO_BACKUPS})).images == (
+    assert sound(spoil(NO_BACKUPS | NO_BALANCER)).images == ("mariadb:11.8", "python:3.13-slim")
+    assert sound(spoil({**ON, **NO_BACKUPS, **NO_BALANCER})).images == (
         "mariadb:11.8",
         "quay.io/coreos/etcd:v3.7.4",
         "python:3.13-slim",

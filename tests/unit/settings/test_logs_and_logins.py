@@ -52,7 +52,7 @@ def test_percona_lacks_some_keys(key: str, value: Any) -> None:
     ("host", "more", "words"),
     [
         *[
-            (host, {}, "")
+            (host, {"loadBalancer.clientAddress": False}, "")
             for host in ("localhost", "10.0.0._", "10.0.0.0/255.0.0.0", "fd00::%", "172.16.100.%")
         ],
         *[(host, {}, "never matches") for host in ("app1", "%.example.com", "10.example")],

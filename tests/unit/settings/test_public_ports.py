@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.settings.config import problems_of, spoil
+from tests.unit.settings.config import NO_BALANCER, problems_of, spoil
 
 OFFICE = {"port": 6447, "sources": ["192.0.2.0/24"]}
 BALANCER = {"loadBalancer.enabled": True}
@@ -21,7 +21,9 @@ BALANCER = {"loadBalancer.enabled": True}
         ([{"port": 2377}], {}, ["error [0].port"]),
         ([OFFICE, {"port": 6447}], {}, ["error [1].port"]),
         ([{"sources": ["192.0.2.0/24"]}], {}, ["error [0].port"]),
-        ([OFFICE | {"sources": []}], {}, ["error [0].sources"]),
+        ([OFFICE | {"sources": []}], NO_BALANCER, ["error [0].sources"]),
+        ([OFFICE | {"port": 13306}], {}, ["error [0].port"]),
+        ([OFFICE | {"port": 13306}], NO_BALANCER, []),
         ([OFFICE | {"sources": ["192.0.2.1/24"]}], {}, ["error [0].sources[0]"]),
         ([OFFICE | {"sources": ["192.0.2.0/255.255.255.0"]}], {}, ["error [0].sources[0]"]),
         ([OFFICE | {"sources": ["2001:db8::/32"]}], {}, ["error [0].sources[0]"]),

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.settings.config import NO_BACKUPS, Refused, each_refused, sound, spoil
+from tests.unit.settings.config import NO_BACKUPS, NO_BALANCER, Refused, each_refused, sound, spoil
 
 ON = {"consul.enabled": True}
 
@@ -49,7 +49,8 @@ def test_on_ubuntu_it_asks_for_recursors() -> None:
 
 
 def test_its_image_is_fetched_and_its_servers_vote_only_while_it_is_on() -> None:
-    off, on = sound(spoil(NO_BACKUPS)), sound(spoil({**ON, **NO_BACKUPS, "servers.count": 5}))
+    bare = NO_BACKUPS | NO_BALANCER
+    off, on = sound(spoil(bare)), sound(spoil({**ON, **bare, "servers.count": 5}))
     assert off.images == (off.database.effective_image, off.backup.agent_image)
     assert off.voters == {}
     assert on.images == (on.database.effective_image, "hashicorp/consul:2.1", on.backup.agent_image)

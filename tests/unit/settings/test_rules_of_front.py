@@ -5,7 +5,16 @@ from typing import Any
 
 import pytest
 
-from tests.unit.settings.config import BALANCER, NO_BACKUPS, SITE, assert_refused, problems_of, sound, spoil
+from tests.unit.settings.config import (
+    BALANCER,
+    NO_BACKUPS,
+    NO_BALANCER,
+    SITE,
+    assert_refused,
+    problems_of,
+    sound,
+    spoil,
+)
 
 S3 = {
     "kind": "s3",
@@ -86,7 +95,7 @@ REFUSED: list[tuple[str, dict[str, Any], str, str]] = [
     ),
     (
         "site without load balancer",
-        {**SITE, "loadBalancer.enabled": False},
+        {**SITE, **NO_BALANCER},
         "wordpress.enabled",
         "needs the load balancer",
     ),
@@ -176,7 +185,7 @@ def test_another_image_is_accepted(key: str, image: str) -> None:
 
 
 def test_ports_of_disabled_services_are_free() -> None:
-    assert sound(spoil({"loadBalancer.writerPort": 3306})).load_balancer.public_ports == ()
+    assert sound(spoil({**NO_BALANCER, "loadBalancer.writerPort": 3306})).load_balancer.public_ports == ()
 
 
 def test_a_public_port_gets_a_warning() -> None:
@@ -205,7 +214,7 @@ def test_start_empty_gets_a_warning() -> None:
 
 def test_its_image_is_brought_to_the_servers_where_it_is_on() -> None:
     assert sound(spoil({**BALANCER, **NO_BACKUPS})).images[1:-1] == ("haproxy:3.2",)
-    assert "haproxy:3.2" not in sound().images
+    assert "haproxy:3.2" not in sound(spoil(NO_BALANCER)).images
 
 
 def test_a_site_is_accepted_and_its_image_brought_to_the_servers() -> None:

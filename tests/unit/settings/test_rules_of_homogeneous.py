@@ -114,7 +114,7 @@ def test_a_groups_port_is_no_other_services(on: dict[str, Any], key: str, tmp_pa
 def test_members_are_called_by_their_servers() -> None:
     settings = sound(spoil({**EQUAL, "database.groups": [GROUP]}))
     assert [
-        (member.name, member.server.name, member.service, member.port) for member in settings.members
+        (member.name, member.server.name, member.service, member.client_port) for member in settings.members
     ] == [
         ("galera-db-1", "db-1", "galera", 3306),
         ("galera-db-2", "db-2", "galera", 3306),
@@ -122,6 +122,7 @@ def test_members_are_called_by_their_servers() -> None:
         ("galera-scale-db-2", "db-2", "galera-scale", 3307),
         ("galera-scale-db-3", "db-3", "galera-scale", 3307),
     ]
+    assert [member.port for member in settings.members] == [13306, 13306, 13306, 13307, 13307]
 
 
 def test_one_member_stands_alone_without_etcd() -> None:

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from components.wordpress import replicas_of
 from galera_swarm.settings import stack_file
 from galera_swarm.settings.checks.overlay import tenants
-from tests.unit.settings.config import NO_BACKUPS, assert_refused, problems_of, sound, spoil
+from tests.unit.settings.config import NO_BACKUPS, NO_BALANCER, assert_refused, problems_of, sound, spoil
 
 FULL = stack_file.read(Path(__file__).resolve().parents[3] / "Pulumi.dev-full.yaml")
 EQUAL = {"database.mode": "homogeneous", "etcd.enabled": True}
@@ -58,7 +58,7 @@ CROWDED: list[tuple[str, dict[str, Any], str]] = [
 def test_a_subnet_without_room_is_refused_with_what_needs_it(
     changes: dict[str, Any], words: str, tmp_path: Path
 ) -> None:
-    assert_refused({**changes, **NO_BACKUPS}, "network.subnet", words, tmp_path)
+    assert_refused({**NO_BALANCER, **changes, **NO_BACKUPS}, "network.subnet", words, tmp_path)
 
 
 def test_everything_at_once_on_a_small_subnet_is_one_problem_with_the_whole_sum(tmp_path: Path) -> None:
@@ -73,7 +73,7 @@ def test_everything_at_once_on_a_small_subnet_is_one_problem_with_the_whole_sum(
     ]
 
 
-SMALL_NETWORK = {"network.subnet": "172.16.100.0/28", "etcd.enabled": True, **NO_BACKUPS}
+SMALL_NETWORK = {"network.subnet": "172.16.100.0/28", "etcd.enabled": True, **NO_BACKUPS, **NO_BALANCER}
 
 
 def test_room_for_all_but_their_replacements_is_a_warning() -> None:
@@ -110,4 +110,4 @@ def test_replicas_are_counted_as_they_are_made(kind: str) -> None:
 
 def test_what_is_off_needs_no_address() -> None:
     off = {"etcd.members": 5, "wordpress.replicas": 50, "aerospike.replicas": 3, **NO_BACKUPS}
-    assert tenants(sound(spoil(off)).config) == {"database": 3}
+    assert tenants(sound(spoil(off | NO_BALANCER)).config) == {"database": 3}

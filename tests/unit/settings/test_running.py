@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from galera_swarm.settings import running
-from tests.unit.settings.config import MISSING, NO_BACKUPS, problems_of, sound, spoil
+from tests.unit.settings.config import MISSING, NO_BACKUPS, NO_BALANCER, problems_of, sound, spoil
 from tests.unit.settings.old_images import DIGEST, NAMES, OLD, STATE, pinned, service
 
 
@@ -36,7 +36,7 @@ def test_a_stack_that_has_nothing_yet_is_new(state: dict[str, Any]) -> None:
 
 
 def test_a_configured_image_is_used_and_stays_when_the_key_is_removed() -> None:
-    chosen = sound(spoil({"database.image": "mariadb:11.8"}), images=OLD)
+    chosen = sound(spoil({"database.image": "mariadb:11.8", **NO_BALANCER}), images=OLD)
     assert (chosen.database.effective_image, chosen.note) == ("mariadb:11.8", "")
     for nothing in (MISSING, None, ""):
         taken_out = sound(spoil({"database.image": nothing}), images={"database.image": "mariadb:11.4"})

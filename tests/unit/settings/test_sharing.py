@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.settings.config import assert_refused, problems_of, sound, spoil
+from tests.unit.settings.config import NO_BALANCER, assert_refused, problems_of, sound, spoil
 
 BALANCER = {"loadBalancer.enabled": True}
 SITE = {
@@ -62,7 +62,7 @@ def test_the_overlay_networks_keep_theirs(tmp_path: Path) -> None:
 
 
 def test_what_is_off_has_no_port() -> None:
-    sound(spoil({key: 15000 for key, _ in PORTS if key != "consul.ports.dns"}))
+    sound(spoil({key: 15000 for key, _ in PORTS if key != "consul.ports.dns"} | NO_BALANCER))
 
 
 def test_everything_at_once_has_ports_and_names_of_its_own() -> None:

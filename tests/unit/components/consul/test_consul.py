@@ -78,12 +78,12 @@ def test_switched_on_it_changes_of_the_rest_only_what_tells_the_health(
     for service in stacks.first(3).of_type(SERVICE):
         before, after = service.plain, three[SERVICE, service.name].plain
         changed = {key for key in after if after[key] != before[key]}
-        if service.name in ("network-anchor", "cluster-checks"):
+        if service.name in ("network-anchor", "cluster-checks") or service.name.startswith("load-balancer"):
             assert changed == set()
             continue
         assert changed == {"endpointSpec"}
         ports = [port["publishedPort"] for port in after["endpointSpec"]["ports"]]
-        assert ports == [3306, 9200]
+        assert ports == [13306, 9200]
 
 
 def test_each_server_is_touched_only_after_the_previous_one_is_ready(stacks: Stacks) -> None:

@@ -95,7 +95,7 @@ def test_a_new_server_goes_last_whatever_its_name_and_joins_after_all_firewalls_
     assert places(grown) == {"galera-1": "db-5", "galera-2": "db-6", "galera-3": "db-7", "galera-4": "db-1"}
     assert [
         what for what in touched(grown) if what.startswith((SERVICE, COMMAND)) and "db-1" not in what
-    ] == [f"{SERVICE} {name}-4" for name in ("galera", "backup-proof", "backup")]
+    ] == [f"{SERVICE} {name}-4" for name in ("galera", "load-balancer", "backup-proof", "backup")]
     assert {resource.urn for resource in grown.of_type(EXISTING)} <= grown.before(grown[NODE, "swarm-db-1"])
     assert touched(project.up(listed(5, 6, 7)))[f"{EXISTING} db-1"] == "delete"
 
@@ -146,7 +146,7 @@ def test_a_known_server_that_is_down_stays_as_recorded(project: Project) -> None
     [
         ({"host": "192.0.2.66"}, {}, "db-1: login: no answer"),
         ({"dataDisk": "/dev/sdb"}, {}, "db-1: disk: its data cannot be moved to another disk"),
-        ({}, {"loadBalancer": {"enabled": True}}, "db-1: ports: 6446/tcp is used by mysqlrouter"),
+        ({}, {"loadBalancer": {"writerPort": 6450}}, "db-1: ports: 6450/tcp is used by mysqlrouter"),
     ],
 )
 def test_a_change_that_cannot_work_ends_the_run_with_one_message(
@@ -155,7 +155,7 @@ def test_a_change_that_cannot_work_ends_the_run_with_one_message(
     project.up(listed(1, 2, 3))
     project.servers["192.0.2.66"].is_down = True
     project.servers["192.0.2.1"].facts["listener"] = [
-        'tcp LISTEN 0 80 *:6446 *:* users:(("mysqlrouter",pid=7,fd=2))',
+        'tcp LISTEN 0 80 *:6450 *:* users:(("mysqlrouter",pid=7,fd=2))',
         'tcp LISTEN 0 80 *:3306 *:* users:(("docker-proxy",pid=8,fd=2))',
     ]
     with pytest.raises(Exception, match=f"have 1 problem; nothing has been changed.\n  - {words}"):

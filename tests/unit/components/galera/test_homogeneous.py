@@ -85,7 +85,8 @@ class TestOneService:
         assert what[f"{SERVICE} galera"] == "update"
         assert {resource.urn for resource in grown.of_type(ETCD)} <= grown.before(grown[SERVICE, "galera"])
         assert {name: how for name, how in what.items() if PLACE in name} == {
-            f"{PLACE} galera-db-{number}-seat": "create" for number in (2, 3)
+            f"{PLACE} galera-db-1-seat": "update",  # it records the members' new port
+            **{f"{PLACE} galera-db-{number}-seat": "create" for number in (2, 3)},
         }
         assert f"{BOOTSTRAP} galera-birth" not in what
         then, now = (
@@ -165,7 +166,7 @@ class TestGroups:
     def test_it_comes_last_with_its_own_port_and_volume(self, stacks: Stacks) -> None:
         engine = stacks.deployed({**EQUAL, "database.groups": [GROUP]})
         service = engine[SERVICE, "galera-scale"]
-        assert service.plain["endpointSpec"]["ports"][0]["publishedPort"] == 3307
+        assert service.plain["endpointSpec"]["ports"][0]["publishedPort"] == 13307
         mounts = service.plain["taskSpec"]["containerSpec"]["mounts"]
         assert [mount["source"] for mount in mounts] == ["galera-scale-data", "galera-tls"]
         assert environment(engine, "galera-scale")["GALERA_CLUSTER_NAME"] == "galera"

@@ -7,9 +7,11 @@ from components.server_plan import host_plan
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.redeploy import again
 from tests.unit.components.stacks import CONFIG, GUEST, NODE, SECRET, SERVICE, SYNCED, Stacks, numbered
+from tests.unit.settings.config import NO_BALANCER
 
 READINESS_CHECK = "pulumi-python:dynamic/load-balancer:ServingBalancer"
 ON = {"loadBalancer": {"enabled": True}}
+ALL = {"database.writers": "all"}
 
 
 @pytest.fixture(scope="module")
@@ -18,7 +20,7 @@ def on(stacks: Stacks) -> FakeEngine:
 
 
 def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
-    engine = stacks.first(3)
+    engine = stacks.deployed(NO_BALANCER)
     assert not any("balancer" in resource.name.lower() for resource in engine.registered.values())
     assert not any("oadBalancer" in key for key in engine.outputs)
 
@@ -36,6 +38,7 @@ def test_one_is_pinned_to_each_server_behind_all_members(on: FakeEngine) -> None
             (6446, 6446, "host"),
             (6447, 6447, "host"),
             (8404, 8404, "host"),
+            (6500, 3306, "host"),
         ]
 
 
@@ -50,8 +53,9 @@ def test_a_change_walks_from_server_to_server(on: FakeEngine) -> None:
         assert service.urn in check.property_dependencies["triggers"]
 
 
-def test_members_are_the_same_with_and_without_it(stacks: Stacks, on: FakeEngine) -> None:
-    for before in stacks.first(3).of_type(SERVICE, CONFIG, SECRET):
+def test_several_writers_are_the_same_with_and_without_it(stacks: Stacks) -> None:
+    on = stacks.deployed(ALL)
+    for before in stacks.deployed(NO_BALANCER).of_type(SERVICE, CONFIG, SECRET):
         assert on.registered[before.urn].plain == before.plain, before.name
 
 
@@ -152,8 +156,8 @@ def test_readers_wait_for_a_starting_load_balancer_unless_that_would_restart_an_
 
 
 def test_new_ones_start_together_and_their_next_change_rolls(stacks: Stacks) -> None:
-    new = again(stacks, stacks.first(), ON)
-    changed = again(stacks, new, {"loadBalancer": {"enabled": True, "maxConnections": 99}})
+    new = again(stacks, stacks.deployed(NO_BALANCER), ALL)
+    changed = again(stacks, new, {**ALL, "loadBalancer.maxConnections": 99})
     for engine, expected in ((new, [0, 0, 0]), (changed, [0, 1, 2])):
         checks = {resource.urn for resource in engine.of_type(READINESS_CHECK)}
         services = numbered(engine, SERVICE, "load-balancer-#")

@@ -62,6 +62,7 @@ class FakeMember:
         self.sql: list[tuple[float, SqlView | Exception]] = [(0, SYNCED)]
         self.ssh: list[tuple[float, Exception | None]] = [(0, None)]
         self.services = 3
+        self.port = 3306
         self.kilobytes = lambda: 1024
         self.work: Callable[[], list[tuple[str, str, str]]] = lambda: [("1 MiB", "galera-1", "start")]
         self.spec = "spec-1"
@@ -77,6 +78,7 @@ class FakeMember:
             "local_swarm": lambda _server: LocalSwarm(state="active"),
             "task_view": lambda _manager, _service, _node_id: self._now(self.tasks),
             "spec_digest": lambda _manager, _service: self.spec,
+            "member_port": lambda _server, _port: self.port,
             "sql": self._sql,
             "sql_view": lambda _connection: self._now(self.sql),
             "expected_size": lambda _manager, _cluster, absent: self.services - len(absent),
@@ -116,7 +118,7 @@ class FakeMember:
 
     @contextmanager
     def _sql(self, _server: Session, port: int, password: str) -> Iterator[None]:
-        assert (port, password) == (3306, "secret")
+        assert (port, password) == (self.port, "secret")
         self.polls.append(self.clock.now)
         self._now(self.sql)
         yield None

@@ -11,6 +11,7 @@ from pymysql._auth import scramble_native_password
 from pymysql.constants import CLIENT
 
 from galera_swarm.services.agent_common.quoting import identifier
+from galera_swarm.settings.model import OWN_PORT_OFFSET
 from providers.galera import GaleraError, sql
 from providers.galera.sql import NoSqlError, SqlBusyError, SqlDeniedError, any_member, execute
 from providers.ssh import Completed, ConnectionLostError, Session, Target, UnreachableError
@@ -240,6 +241,7 @@ def member_accepting(accepted: str, secret: Completed, monkeypatch: pytest.Monke
         yield password
 
     monkeypatch.setattr(sql, "connect", lambda _target, deadline_seconds: nullcontext(member))
+    monkeypatch.setattr(sql, "member_port", lambda _server, port: port)
     monkeypatch.setattr(sql, "sql", connection)
     monkeypatch.setattr(sql, "values", lambda _connection, _statement: {"wsrep_ready": "ON"})
     return member
@@ -275,6 +277,33 @@ def test_the_members_own_password_is_not_read_by_default(monkeypatch: pytest.Mon
     with pytest.raises(SqlDeniedError), any_member(WITH_PASSWORD):
         pytest.fail("the block must not run")
     assert member.commands == []
+
+
+BALANCER = "3306/tcp, 0.0.0.0:6446->6446/tcp, 0.0.0.0:3306->6500/tcp, [::]:3306->6500/tcp\n"
+
+
+def listing(ports: str) -> FakeMember:
+    return FakeMember(Completed(exit_status=0, stdout=ports, stderr=""))
+
+
+@pytest.mark.parametrize(
+    ("ports", "given", "expected"),
+    [
+        ("0.0.0.0:3306->3306/tcp\n", 3306, 3306),
+        ("0.0.0.0:3306->3306/tcp\n", 13306, 3306),
+        (f"{BALANCER}0.0.0.0:13306->3306/tcp\n", 3306, 3306 + OWN_PORT_OFFSET),
+        (f"{BALANCER}0.0.0.0:13307->3306/tcp\n0.0.0.0:13306->3306/tcp\n", 13306, 13306),
+        (BALANCER, 13306, 13306),
+        ("", 3306, 3306),
+    ],
+)
+def test_a_member_is_found_before_and_after_its_port_has_moved(ports: str, given: int, expected: int) -> None:
+    assert sql.member_port(listing(ports), given) == expected
+
+
+def test_a_load_balancer_is_not_taken_for_a_member() -> None:
+    with pytest.raises(NoSqlError, match="no member runs there"):
+        sql.member_port(listing(BALANCER), 3306)
 
 
 @pytest.mark.parametrize(("name", "quoted"), [("app", "`app`"), ("a`b", "`a``b`"), ("", "``")])

@@ -333,3 +333,11 @@ def test_a_member_waits_as_long_as_another_one_moves_in_the_same_roll(
     member.tasks, member.rolled.received = [(0, rolls)], lambda: 7
     with pytest.raises(GaleraError, match="is updating; db-3: SST: 7 KiB received"):
         created(node_id="n1")
+
+
+def test_a_check_before_the_restart_and_a_refresh_find_the_member_at_its_present_port(
+    member: FakeMember,
+) -> None:
+    state = created(port=13306.0, if_there=True)
+    assert (member.port, state["state"]) == (3306, "Synced")
+    assert SyncedMemberProvider().read("galera-2", state).outs["state"] == "Synced"
