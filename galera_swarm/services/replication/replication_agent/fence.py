@@ -212,6 +212,8 @@ def lower_fence(fence: Fence, login: Login) -> None:
         with login.connect(_SECONDS) as source:
             pairs = read_pairs(source, READ_ONLY)
             if pairs is not None and pairs.get("token", fence["token"]) == fence["token"]:
+                # A session that begins on a read-only member has a method that refuses DDL.
+                source.rows("SET SESSION wsrep_OSU_method = TOI")
                 try:
                     make_writable(source)  # the fence of an earlier release has no procedure
                 except SqlError as exc:

@@ -1,0 +1,229 @@
+"""Only one member accepts an application's writes, whatever fails. The members are plain containers."""
+
+from collections.abc import Iterator
+from contextlib import closing, suppress
+from dataclasses import replace
+from typing import Any
+
+import pymysql
+import pytest
+
+from galera_swarm.cli.operations.drill.ledger import is_alive
+from galera_swarm.settings.writers import WRITERS_VARIABLE
+from providers.galera.sql import rows
+from tests.e2e.cloud import build_image
+from tests.e2e.galera_service.balancers import Balancers
+from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, RUN_DIR, Members, cut_off, docker, eventually
+from tests.e2e.galera_service.stalls import health
+from tests.e2e.ledger import Endpoint, connect
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+
+ALL = (1, 2, 3)
+READ_ONLY, NOT_REPLICATED = 1290, 4165
+SUPERVISOR = f"$(cat {RUN_DIR}/job-run_supervisor)"
+OBJECTS = """SELECT name, body FROM mysql.proc WHERE db = 'app' UNION ALL SELECT name, body FROM mysql.event
+    UNION ALL SELECT table_name, '' FROM information_schema.tables WHERE table_schema = 'app'
+    UNION ALL SELECT User, JSON_VALUE(Priv, '$.authentication_string') FROM mysql.global_priv ORDER BY 1, 2"""
+
+
+@pytest.fixture(scope="module")
+def cluster(lasting: Members) -> Iterator[Balancers]:
+    lasting.image, lasting.settings = "mariadb:11.8", [*DEFAULT_TIMEOUTS, f"{WRITERS_VARIABLE}=one"]
+    build_image(lasting.image)
+    lasting.bootstrap(*ALL)
+    lasting.restart_on_failure(*ALL)
+    for statement in (
+        "CREATE DATABASE app",
+        "CREATE TABLE app.visits (id SERIAL PRIMARY KEY, member VARCHAR(20))",
+        "CREATE PROCEDURE app.kept() DO 0",
+        "GRANT ALL ON app.* TO app IDENTIFIED BY 'word'",
+    ):
+        lasting.sql(1, statement)
+    with closing(Balancers(lasting, lasting.scratch)) as made:
+        made.start(1)
+        yield made
+
+
+@pytest.fixture
+def members(cluster: Balancers) -> Members:
+    return cluster.members
+
+
+@pytest.fixture
+def writer(cluster: Balancers, members: Members) -> int:
+    """Return the writer of a settled cluster, which is its oldest member."""
+    members.synced(*ALL)
+    ((view,),) = members.sql(1, "SELECT GROUP_CONCAT(node_uuid, node_name) FROM mysql.wsrep_cluster_members")
+    oldest = min(str(view).split(","), key=lambda entry: (entry[15:18], entry[9:13], entry[:8]))
+    number = int(oldest.rpartition("-")[2])
+    eventually("the oldest member writes", lambda: cluster.writers() == {f"galera-{number}"})
+    eventually("two readers", lambda: sum(cluster.servers("reader").values()) == 2)
+    return number
+
+
+def session(endpoint: Endpoint, seconds: int = 30) -> Any:
+    return connect(endpoint, "word", "app", user="app", seconds=seconds)
+
+
+def own_port(members: Members, n: int) -> Endpoint:
+    return Endpoint(f"galera-{n}", members.address(n), 3306)
+
+
+def writes(client: Any) -> bool:
+    with suppress(pymysql.Error):
+        client.query("INSERT INTO visits (member) VALUES (@@wsrep_node_name)")
+        return True
+    return False
+
+
+def accepting(members: Members, *numbers: int) -> list[int]:
+    """Return the members on whose own port a new session can write."""
+
+    def accepts(n: int) -> bool:
+        with suppress(pymysql.Error), session(own_port(members, n), seconds=10) as client:
+            return writes(client)
+        return False
+
+    return [n for n in numbers or ALL if accepts(n)]
+
+
+def others(writer: int) -> list[int]:
+    return [n for n in ALL if n != writer]
+
+
+def test_ids_are_consecutive_and_only_the_writer_accepts_rows(
+    cluster: Balancers, members: Members, writer: int
+) -> None:
+    with session(cluster.endpoints[0]) as client:
+        client.query("INSERT INTO visits VALUES (), (), ()")
+        assert rows(client, "SELECT id FROM visits") == [(1,), (2,), (3,)]
+    assert accepting(members) == [writer]
+
+
+@pytest.mark.usefixtures("writer")
+@pytest.mark.parametrize(
+    ("statement", "error"),
+    [
+        ("SELECT * FROM visits FOR UPDATE", READ_ONLY),
+        ("CREATE TABLE made (id INT)", READ_ONLY),
+        ("CREATE PROCEDURE made() DO 0", NOT_REPLICATED),
+        ("DROP PROCEDURE kept", NOT_REPLICATED),
+        ("CREATE OR REPLACE FUNCTION made() RETURNS INT RETURN 1", NOT_REPLICATED),
+        ("CREATE EVENT made ON SCHEDULE EVERY 1 DAY DO DO 0", NOT_REPLICATED),
+        ("SET PASSWORD = PASSWORD('another')", NOT_REPLICATED),
+    ],
+)
+def test_a_statement_that_the_reader_port_refuses_changes_no_member(
+    cluster: Balancers, members: Members, statement: str, error: int
+) -> None:
+    def objects() -> list[object]:
+        return [members.sql(n, f"SET STATEMENT wsrep_sync_wait = 1 FOR {OBJECTS}") for n in ALL]
+
+    before = objects()
+    with session(replace(cluster.endpoints[0], port=6447)) as reader, pytest.raises(pymysql.Error) as refusal:
+        reader.query(statement)
+    assert (refusal.value.args[0], objects()) == (error, before)
+
+
+@pytest.mark.usefixtures("writer")
+def test_a_reader_can_use_temporary_tables(cluster: Balancers) -> None:
+    with session(replace(cluster.endpoints[0], port=6447)) as reader:
+        reader.query("CREATE TEMPORARY TABLE report SELECT 7 AS n")
+        assert rows(reader, "SELECT n FROM report") == [(7,)]
+
+
+def test_a_member_that_is_opened_by_hand_is_closed_again(members: Members, writer: int) -> None:
+    members.sql(others(writer)[0], "SET GLOBAL read_only = OFF")
+    eventually("one writer", lambda: accepting(members) == [writer], 30)
+
+
+def test_a_handover_moves_the_writes_and_the_events(
+    cluster: Balancers, members: Members, writer: int
+) -> None:
+    def runs_events(n: int) -> bool:
+        return members.sql(n, "SELECT member FROM app.ticks") == ((f"galera-{n}",),)
+
+    with session(cluster.endpoints[0]) as client:
+        client.query("CREATE TABLE ticks (id INT PRIMARY KEY, member VARCHAR(20))")
+        client.query(
+            "CREATE EVENT tick ON SCHEDULE EVERY 1 SECOND DO REPLACE ticks VALUES (1, @@wsrep_node_name)"
+        )
+    members.sql(others(writer)[0], "SET GLOBAL event_scheduler = ON")
+    eventually("an event on the writer", lambda: runs_events(writer))
+    readers = {n: session(own_port(members, n)) for n in others(writer)}
+    members.sql(writer, "SET GLOBAL wsrep_desync = ON")
+    try:
+        eventually("another writer", lambda: cluster.agreed() != f"galera-{writer}")
+        successor = int(cluster.agreed().removeprefix("galera-"))
+        assert accepting(members) == [successor]
+        eventually("an event on the next writer", lambda: runs_events(successor))
+        eventually("the end of its read-only session", lambda: not is_alive(readers[successor]))
+        assert sum(map(is_alive, readers.values())) == 1
+    finally:
+        members.sql(writer, "DROP EVENT app.tick")
+        members.sql(writer, "SET GLOBAL wsrep_desync = OFF")
+
+
+def test_members_that_cannot_ask_the_writer_do_not_replace_it(members: Members, writer: int) -> None:
+    peers = ",".join(map(members.address, others(writer)))
+    with cut_off(members.name(writer), f"-s {peers} -p tcp --dport 9200"):
+        # Members without a single writer would take the role after 8 s.
+        since = members.sql(writer, "SELECT UNIX_TIMESTAMP()")[0][0]
+
+        def has_stayed_alone() -> bool:
+            assert accepting(members) == [writer]
+            return members.sql(writer, f"SELECT UNIX_TIMESTAMP() > {since} + 20") == ((1,),)
+
+        eventually("20 s with one writer", has_stayed_alone)
+
+
+def test_a_supervisor_that_dies_is_replaced_without_a_handover(
+    cluster: Balancers, members: Members, writer: int
+) -> None:
+    handovers, before = (
+        members.evidence(writer).count("hands the writer"),
+        members.inside(writer, f"echo {SUPERVISOR}"),
+    )
+    with session(own_port(members, writer)) as client:
+        members.inside(writer, f"kill -KILL {SUPERVISOR}")
+        eventually("a new supervisor", lambda: members.inside(writer, f"echo {SUPERVISOR}") != before)
+        eventually("its answer", lambda: health(members.address(writer), "/writer") == 200)
+        assert writes(client)
+    assert (members.evidence(writer).count("hands the writer"), accepting(members)) == (handovers, [writer])
+
+
+@pytest.mark.parametrize("is_supervised", [True, False])
+def test_a_writer_that_returns_from_a_partition_is_read_only(
+    members: Members, writer: int, is_supervised: bool
+) -> None:
+    """Its client reaches it throughout, and may keep its session unless the server restarts."""
+    peers = ",".join(map(members.address, others(writer)))
+    with closing(session(own_port(members, writer))) as client:
+        if not is_supervised:
+            members.inside(writer, f"kill -STOP {SUPERVISOR}")
+        try:
+            with cut_off(members.name(writer), f"-s {peers}"):
+                eventually("another writer", lambda: len(accepting(members, *others(writer))) == 1)
+                if is_supervised:
+                    eventually("the fence", lambda: members.sql(writer, "SELECT @@read_only") == ((1,),), 30)
+
+            eventually("its return", lambda: members.is_synced(writer, 3))
+            if not is_supervised:
+                assert "could not be made read-only" in members.evidence(writer)
+                assert not is_alive(client)
+                assert accepting(members, writer) == []
+        finally:
+            members.inside(writer, f"kill -CONT {SUPERVISOR}")
+    eventually("one writer", lambda: len(accepting(members)) == 1)
+
+
+def test_the_last_member_takes_the_readers_too(cluster: Balancers, members: Members, writer: int) -> None:
+    for n in others(writer):
+        members.stop(n)
+    with session(replace(cluster.endpoints[0], port=6447)) as reader:
+        assert rows(reader, "SELECT @@wsrep_node_name") == [(f"galera-{writer}",)]
+    docker("kill", members.name(writer))
+    members.start(*ALL)
+    members.synced(*ALL)
+    eventually("a writer after the crash", lambda: len(accepting(members)) == 1)
