@@ -28,7 +28,11 @@ _SCRIPTS = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "
 #: find them in members of every release.
 _FOLDERS = ("bootstrap", "election", "events", "peers", "server", "supervision", "transfer")
 #: The supervisor, and the agents' modules that it imports.
-_SUPERVISOR = ("supervisor/*.py", "supervisor/*.sql", "agent_common/login.py", "agent_common/waiting.py")
+_SUPERVISOR = (
+    "supervisor/*.py",
+    "supervisor/*.sql",
+    *(f"agent_common/{name}.py" for name in ("login", "session", "waiting")),
+)
 #: The script that validates a configuration. It is not shipped to members, so even a change of its code
 #: restarts none.
 TRIAL = "trial"

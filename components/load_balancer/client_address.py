@@ -2,7 +2,7 @@
 
 With it, HAProxy passes each client's address to the database members in a PROXY header. Members accept that
 header only from an address whose health checks carry a hash of that address and a shared token
-(services/galera/routing/balancers.sh). They need no setting, so a change restarts only the load balancers.
+(services/supervisor/balancers.py). They need no setting, so a change restarts only the load balancers.
 """
 
 import hashlib

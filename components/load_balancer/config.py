@@ -235,7 +235,7 @@ backend member-names
 def _writer(plan: BalancerPlan) -> str:
     """Return the section for the writer port.
 
-    Members choose the writer (services/galera/routing/writer.sh): it answers 200, and the others 404, which
+    Members choose the writer (services/supervisor/rules.py): it answers 200, and the others 404, which
     keeps their open connections. Each check sends the member how many it has, because the next writer waits
     for their end. A member that cannot serve answers 503 or not at all, and its connections are closed. While
     there is no writer, new clients wait (services/load_balancer/writer.lua). Without Lua they wait only in

@@ -1,5 +1,5 @@
 -- A client waits for the next writer instead of being refused. While members serve reads, a handover may be
--- under way, which takes as long as the former writer needs to close its sessions (services/galera/routing/claim.sh).
+-- under way, which takes as long as the former writer needs to close its sessions (services/supervisor/role.py).
 
 local PATIENCE_MS, HANDOVER_MS = 2000, 12000
 local PAUSE_MS = 50

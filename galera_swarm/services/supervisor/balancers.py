@@ -40,8 +40,13 @@ class Balancers:
         """The addresses from which the server accepts a PROXY header."""
 
     def record(self, address: str, path: str, status: int, state: str) -> None:
-        """Only a load balancer can tell the sessions of its two ports apart, so it sends its `state`."""
-        self._checks[address, path] = _Check(self._clock(), status, bool(state) and not _UNUSED.match(state))
+        """Only a load balancer can tell the sessions of its two ports apart, so it sends its `state`.
+
+        Its statistics page asks without one.
+        """
+        last = self._checks.get((address, path))
+        is_used = not _UNUSED.match(state) if state else bool(last and last.is_used)
+        self._checks[address, path] = _Check(self._clock(), status, is_used)
 
     def _recent(self, only: str | None = None) -> list[_Check]:
         since = self._clock() - RECENT_SECONDS

@@ -8,6 +8,7 @@ from typing import Any
 import pymysql
 
 from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT, SESSION, is_from_server
+from galera_swarm.services.agent_common.session import forget_tls_errors
 
 SqlError = pymysql.MySQLError
 #: These let a session work on a member that applies nothing, or has no quorum.
@@ -69,6 +70,7 @@ class Session:
 
     def _log_in(self, logins: Sequence[Login]) -> "pymysql.Connection[Any]":
         login, *others = logins
+        forget_tls_errors()
         try:
             connection = pymysql.connect(
                 unix_socket=self._socket if login.on_socket else None,

@@ -9,6 +9,7 @@ import pymysql
 import pytest
 
 from galera_swarm.cli.operations.drill.ledger import is_alive
+from galera_swarm.services.agent_common.session import forget_tls_errors
 from galera_swarm.settings.writers import WRITERS_VARIABLE
 from providers.galera.sql import rows
 from tests.e2e.cloud import build_image
@@ -159,7 +160,9 @@ def test_a_handover_moves_the_writes_and_the_events(
         assert accepting(members) == [successor]
         eventually("an event on the next writer", lambda: runs_events(successor))
         eventually("the end of its read-only session", lambda: not is_alive(readers[successor]))
-        assert sum(map(is_alive, readers.values())) == 1
+        forget_tls_errors()
+        (other,) = set(readers) - {successor}
+        assert rows(readers[other], "SELECT @@wsrep_node_name") == [(f"galera-{other}",)]
     finally:
         members.sql(writer, "DROP EVENT app.tick")
         members.sql(writer, "SET GLOBAL wsrep_desync = OFF")

@@ -9,6 +9,7 @@ import pytest
 from pymysql.converters import escape_string
 
 from galera_swarm.cli.operations.drill.ledger import is_alive
+from galera_swarm.services.agent_common.login import AGENT_USER
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, cut_off, docker, eventually
@@ -259,7 +260,8 @@ def test_a_locked_writer_that_is_cut_off_serves_no_old_rows(
     address, visit = members.address(number), "INSERT INTO locked.visits VALUES ()"
     members.sql(number, "CREATE OR REPLACE DATABASE locked")
     members.sql(number, "CREATE TABLE locked.visits (id SERIAL PRIMARY KEY)")
-    with members.connection(number, 60) as dump:
+    # A former writer closes every other account's session, which would end the lock.
+    with connect(Endpoint(writer, address, 3306), members.password, user=AGENT_USER, seconds=60) as dump:
         dump.query(lock)
         if applier_must_wait:
             members.sql(others[0], visit)
