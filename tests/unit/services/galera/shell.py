@@ -12,9 +12,9 @@ from tests.unit.services.image import system_programs
 
 PARTS = (
     *("member", "view", "state", "vote", "exchange", "discovery", "flavor"),
-    *("watch", "donor", "split", "server", "birth", "scripts", "evidence", "decide", "writer", "leaving"),
-    *("claim", "schedule", "register", "events", "upgrade", "tls", "stall", "activity", "voted_out"),
-    *("read_only", "slow_log", "schema_sync", "balancers", "work", "donor_choice", "memory", "resources"),
+    *("watch", "donor", "split", "server", "birth", "scripts", "evidence", "decide", "members", "poll"),
+    *("supervisor", "schedule", "register", "events", "upgrade", "tls", "stall", "activity", "voted_out"),
+    *("read_only", "slow_log", "schema_sync", "work", "donor_choice", "memory", "resources"),
 )
 
 #: Written for /bin/sh, which starts in half the time.

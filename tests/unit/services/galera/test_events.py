@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.services.galera.balancer import FIRST, SECOND, answer
 from tests.unit.services.galera.shell import Shell
+from tests.unit.services.galera.views import FIRST, SECOND
 
 
 @pytest.mark.parametrize(
@@ -64,9 +64,26 @@ def test_a_server_begins_with_the_scheduler_off_where_it_would_be_on(
     assert (shell.run_dir / "scheduler").read_text() == f"{noted}\n"
 
 
-def test_members_advertise_their_support_for_events(shell: Shell) -> None:
-    assert answer(shell, "/events").startswith("202 ")
-    assert answer(shell, "/events", phase="parked").startswith("202 ")
+@pytest.mark.parametrize(
+    ("file", "runner", "actions"),
+    [
+        ("writer", "m2", "runs"),
+        ("writer", "m1", "claims from m1"),
+        ("writer", "-", "claims from -"),
+        ("reserved", "m2", "hands to -"),
+        ("reserved", "m1", ""),
+        ("reserved", "-", ""),
+    ],
+)
+def test_a_single_writer_runs_the_events(shell: Shell, file: str, runner: str, actions: str) -> None:
+    """By age alone, m2 would run them."""
+    (shell.run_dir / file).touch()
+    fakes = "run_events() { echo runs; }; claim_events() { echo claims from $1; }; "
+    fakes += "hand_events_to() { echo hands to $1; }; run_events_sql() { echo wants; }"
+    state = f"runner={runner} wanted=- members='m2 m1' switch=1 scheduler_state=OFF unapplied=0 vacant_since="
+    assert (
+        shell.run(f"{fakes}; {state}; act_on_event_role", GALERA_MEMBER="m2", GALERA_WRITERS="one") == actions
+    )
 
 
 @pytest.mark.parametrize(

@@ -276,7 +276,7 @@ def test_the_answering_side_waits_for_its_own_answer(peers: FakePeers) -> None:
     """A peer half-closes right after its request; by default socat would exit half a second later."""
     shell = peers.member("galera-1", "10.0.0.1")
     peers.program("socat", 'printf "%s\\n" "$@" >>"$run_dir/listened"; kill "$PPID"')
-    shell.run("exec 2>/dev/null; (listen_forever 4569 answer) || true")
+    shell.run("exec 2>/dev/null; (answer_peers) || true")
     words = (shell.run_dir / "listened").read_text().split()
     limits = {word[:2]: int(word[2:]) for word in words if word[:2] in {"-t", "-T"}}
     assert min(limits["-t"], limits["-T"]) > int(

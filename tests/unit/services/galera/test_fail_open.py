@@ -110,14 +110,6 @@ def test_no_error_closes_the_port_of_a_server_that_listens(
     assert found == expected
 
 
-@pytest.mark.parametrize(("last", "status"), [("yes Synced", "200"), ("no read only", "503")])
-def test_a_late_check_after_a_late_poll_changes_nothing(shell: Shell, last: str, status: str) -> None:
-    for name, text in {"phase": "joining", "status": "synced yes u", "serves": f"1 {last}"}.items():
-        (shell.run_dir / name).write_text(f"{text}\n")
-    shell.peers.program("mariadb", "exit 124")
-    assert shell.run('"$program_dir/lb-health"', stdin="GET / HTTP/1.1\r\n\r\n").split()[1] == status
-
-
 def test_a_member_that_catches_up_after_a_lock_keeps_its_sessions(shell: Shell) -> None:
     joined, synced = (DONOR.replace("=2", f"={state}") for state in (3, 4))
     assert polled(shell, "yes", [joined] * 11 + [synced]) == ["yes"] * 9 + ["behind"] * 2 + ["yes"]

@@ -102,3 +102,24 @@ def test_a_kill_during_a_shortage_is_reported(
     (member.run_dir / "memory_short").write_text(short)
     assert ("[v1 memory-killed]" in member.run(f"server_status={status}; record_memory_kill")) == is_reported
     assert (member.run_dir / "step_down").exists() == is_reported
+
+
+@pytest.mark.parametrize("flavor", ["flavor", "percona/flavor"])
+@pytest.mark.parametrize(
+    ("grants", "user"),
+    [
+        ("GRANT PROCESS, CONNECTION ADMIN ON *.* TO `mysql`@`localhost` IDENTIFIED VIA unix_socket", "mysql"),
+        ("GRANT CONNECTION_ADMIN,SYSTEM_USER ON *.* TO `mysql`@`localhost`", "mysql"),
+        ("GRANT RELOAD, PROCESS ON *.* TO `mysql`@`localhost` IDENTIFIED VIA unix_socket", "root"),
+        ("", "root"),
+    ],
+)
+def test_sessions_are_killed_as_mysql_or_else_as_root(
+    shell: Shell, flavor: str, grants: str, user: str
+) -> None:
+    """root may have another password by then than this container's secret."""
+    shell.flavor = flavor
+    for role in ("root", "monitor"):
+        (shell.peers.root / "secrets" / f"galera_{role}_password").write_text(f"{role}'s\n")
+    shell.peers.program("mariadb", f"echo '{grants}'")
+    assert f"user={user}\n" in shell.run('write_kill_login "$run_dir/login"; cat "$run_dir/login"; echo .')

@@ -269,35 +269,8 @@ class TestWithoutTheProgramsOfOtherImages:
 
 
 class TestHealth:
-    def test_the_health_check_uses_the_mysql_client(self, percona: Shell) -> None:
-        for name, text in (("phase", "joining"), ("status", "synced yes u"), ("was_primary", "yes")):
-            (percona.run_dir / name).write_text(f"{text}\n")
+    def test_the_poll_uses_the_mysql_client(self, percona: Shell) -> None:
         lines = "wsrep_cluster_status\\tPrimary\\nwsrep_ready\\tON\\nwsrep_local_state\\t4\\n"
         percona.peers.program("mysql", f"printf '{lines}'")
-        assert "200 OK" in percona.run('"$program_dir/lb-health"', stdin="GET / HTTP/1.1\r\n\r\n")
-
-
-class TestSessionsThatAreEnded:
-    # A fake client session: two idle sessions at the first poll, one of which closes by itself.
-    CLIENT = """
-look=0
-while IFS= read -r line; do
-    printf '%s\\n' "$line" >>'{run}/sql'
-    case $line in
-    *"SELECT 'all';"*) ((look++)) || printf '11\\n12\\n'; echo all ;;
-    *'SELECT COUNT'*) echo "$((2 - look))" ;;
-    esac
-done
-"""
-
-    def test_idle_sessions_are_closed_until_none_is_left(self, percona: Shell) -> None:
-        percona.peers.program("mysql", self.CLIENT.format(run=percona.run_dir))
-        assert percona.run("close_idle_for login %:% 5 100") == "0"
-        sql = (percona.run_dir / "sql").read_text()
-        assert "KILL CONNECTION 11; KILL CONNECTION 12; " in sql
-        assert "p.time_ms >= 100 AND t.trx_id IS NULL" in sql
-        assert "NOT ATOMIC" not in sql, "MySQL has no such block"
-
-    def test_a_server_that_does_not_answer_is_reported(self, percona: Shell) -> None:
-        percona.peers.program("mysql", "cat >/dev/null")
-        assert percona.run("close_idle_for login %:% 0 100 2>/dev/null") == ""
+        poll = "trap '' PIPE; proc_dir=$run_dir update_health_cache; cat $health_cache_file"
+        assert percona.run(poll).endswith(" yes Synced")

@@ -220,36 +220,6 @@ def test_passwords_are_quoted_for_sql_and_for_clients(shell: Shell) -> None:
     assert 'password="a\'b\\\\c\\"d"' in (shell.run_dir / "c.cnf").read_text()
 
 
-@pytest.mark.parametrize(
-    ("lines", "expected"),
-    [
-        (["wsrep_cluster_status\tPrimary", "wsrep_ready\tON", "wsrep_local_state\t4"], (0, "Synced")),
-        (["wsrep_cluster_status\tPrimary", "wsrep_ready\tON", "wsrep_local_state\t2"], (0, "Donor")),
-        (["wsrep_cluster_status\tPrimary", "wsrep_ready\tON", "wsrep_local_state\t3"], (1, "local state 3")),
-        (
-            ["wsrep_cluster_status\tnon-Primary", "wsrep_ready\tOFF", "wsrep_local_state\t0"],
-            (1, "non-Primary"),
-        ),
-        (["wsrep_cluster_status\tPrimary", "wsrep_ready\tOFF", "wsrep_local_state\t4"], (1, "not ready")),
-        (["ERROR 1040 (08004): Too many connections"], (0, "full of clients")),
-        (["ERROR 2002 (HY000): Can't connect to server"], (1, "Can't connect")),
-        ([], (1, "no answer")),
-    ],
-)
-def test_the_health_check_response(shell: Shell, lines: list[str], expected: tuple[int, str]) -> None:
-    (shell.run_dir / "phase").write_text("joining\n")
-    (shell.run_dir / "status").write_text("synced yes u\n")
-    text = "\n".join(lines)
-    shell.peers.program("mariadb", f"cat <<'END'\n{text}\nEND")
-    answer = shell.run(
-        'proc_dir=$run_dir "$program_dir/lb-health"', stdin="GET / HTTP/1.1\r\nHost: x\r\n\r\n"
-    )
-    head, _, body = answer.partition("\n\n") if "\n\n" in answer else answer.partition("\r\n\r\n")
-    assert ("200 OK" in head) == (expected[0] == 0)
-    assert "Member: galera-1" in head
-    assert expected[1] in body
-
-
 def test_all_descendants_of_a_process_are_found(shell: Shell) -> None:
     script = """
 (sleep 30 & (sleep 30 & echo $! >"$run_dir/last"; wait) & wait) & first=$!

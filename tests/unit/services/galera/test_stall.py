@@ -7,7 +7,6 @@ import pytest
 
 from galera_swarm.services.agent_common.locks import IS_LOCKED
 from providers.galera.reports import parse_report
-from tests.unit.services.galera.balancer import answer
 from tests.unit.services.galera.shell import FakePeers, Shell
 from tests.unit.services.galera.tables import UUID_A
 from tests.unit.settings.config import WAN_ENVIRONMENT
@@ -227,23 +226,13 @@ def test_the_pause_of_a_transfer_or_backup_is_no_clients_lock(member: Shell, fil
     assert examined(member, HANGS, "free", AHEAD, **GLOBAL_LOCK) == "2: 404 paused"
 
 
-@pytest.mark.parametrize(
-    ("path", "notes", "status"),
-    [("/writer", {"writer": ""}, "200"), ("/writer", {}, "404"), ("/", {"writer": ""}, "404")],
-)
-def test_a_locked_writer_takes_writes_but_no_readers(
-    shell: Shell, path: str, notes: dict[str, str], status: str
-) -> None:
-    assert answer(shell, path, stalled="404 paused", locked="yes", **notes).startswith(status)
-
-
 @pytest.mark.parametrize(("before", "keeps"), [(': >"$claim_file"', "keeps"), (":", "")])
 def test_a_member_that_becomes_the_writer_while_it_is_locked_yields(
     member: Shell, before: str, keeps: str
 ) -> None:
     claims = 'survey_peers() { : >"$claim_file"; ahead=p0 applying=1; }'
     prelude = (
-        f"{before}; {claims}; set_reason() {{ ! writes_wait_for_lock || echo keeps; }}; examine_stall 10"
+        f"{before}; {claims}; set_reason() {{ [[ ! -s $run_dir/locked ]] || echo keeps; }}; examine_stall 10"
     )
     script = EXAMINE.replace("examine_stall 10", prelude)
     assert member.run(script, samples=LOCKED, own_flow="free") == keeps
@@ -256,12 +245,6 @@ def test_the_agents_know_the_flow_control_of_a_locked_member(shell: Shell) -> No
 def test_the_cause_of_a_restart_is_kept(member: Shell) -> None:
     examined(member, FULL, "pausing", AHEAD, AHEAD)
     assert parse_report((member.run_dir / "incident").read_text()).code == "disk-full"
-
-
-@pytest.mark.parametrize("path", ["/", "/writer"])
-@pytest.mark.parametrize("status", ["200", "404", "503"])
-def test_load_balancers_see_the_stall(shell: Shell, path: str, status: str) -> None:
-    assert answer(shell, path, writer="", stalled=f"{status} disk-full").startswith(status)
 
 
 def test_peers_see_the_stall(member: Shell) -> None:

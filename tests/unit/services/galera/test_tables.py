@@ -4,9 +4,9 @@ import subprocess
 
 import pytest
 
-from tests.unit.services.galera.balancer import FIRST, SECOND
 from tests.unit.services.galera.shell import Shell
 from tests.unit.services.galera.tables import SERVICE
+from tests.unit.services.galera.views import FIRST, SECOND
 
 
 @pytest.mark.parametrize(
