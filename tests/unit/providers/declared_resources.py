@@ -216,6 +216,12 @@ RESOURCES: dict[str, tuple[Callable[[], Resource], set[str]]] = {
         ),
         set(),
     ),
+    "PythonVolume": (
+        lambda: backup.PythonVolume(
+            "r", backup.PythonVolumeArgs(ssh=SSH, node_id="1", image="python", volume="v")
+        ),
+        set(),
+    ),
     "TriedPorts": (
         lambda: monitoring.TriedPorts(
             "r", monitoring.TriedPortsArgs(ssh=SSH, server="db-1", ports={"monitoring.port": 9090})
