@@ -58,6 +58,10 @@ def _members(*scripts: str) -> str:
     return " ".join(f"services/galera/{script}" for script in scripts)
 
 
+def _supervisor(*modules: str) -> str:
+    return " ".join(f"services/supervisor/{module}" for module in modules)
+
+
 _AGENT = "services/backup/ services/agent_common/ tests/e2e/galera_service/backups.py"
 _FAKE_CLOCKS = "tests/e2e/galera_service/faketime/ tests/e2e/galera_service/degraded_backups.py"
 _BACKUP = "components/backup/ providers/backup operations/backup/"
@@ -104,7 +108,7 @@ _DIAGNOSIS = (
 _BALANCER = "components/load_balancer/ providers/load_balancer/ services/load_balancer/"
 _CLIENT_ADDRESS = (
     "components/load_balancer/client_address.py services/load_balancer/trust.lua"
-    " services/galera/routing/balancers.sh"
+    " services/supervisor/balancers.py services/supervisor/trust.py"
 )
 _DATACENTERS = (
     "components/galera/datacenters.py services/load_balancer/nearby.lua"
@@ -157,7 +161,7 @@ MODULES = (
         "galera_service/client_address",
         4,
         14,
-        f"{_CLIENT_ADDRESS} {_members('routing/lb-door', 'routing/lb-health')}",
+        f"{_CLIENT_ADDRESS} {_supervisor('health_port', 'routes')}",
     ),
     Module(
         "galera_service/logs",
@@ -194,7 +198,10 @@ MODULES = (
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
     Module("galera_service/refused", 2, 33, "settings/grants.py tests/e2e/galera_service/forbidden.py"),
     Module(
-        "galera_service/balancer_stop", 2, 31, f"services/load_balancer/serve {_members('routing/leaving')}"
+        "galera_service/balancer_stop",
+        2,
+        31,
+        f"services/load_balancer/serve {_supervisor('drain', 'sessions', 'close_idle')}",
     ),
     Module("galera_service/sst_options", 1, 33, _members("transfer/wsrep_sst")),
     Module("galera_service/sql_client", 1, 3, "operations/shell/"),
@@ -205,7 +212,10 @@ MODULES = (
         "providers/galera/local_tables providers/galera/copied_roles services/agent_common/engines",
     ),
     Module(
-        "galera_service/connections", 3, 21, _members("routing/poll", "server/server", "transfer/wsrep_sst")
+        "galera_service/connections",
+        3,
+        21,
+        f"{_members('supervision/poll', 'server/server', 'transfer/wsrep_sst')} {_supervisor('sql')}",
     ),
     Module(
         "galera_service/sizing", 1, 22, "settings/sizing.py settings/provider_o components/galera/timeouts"
@@ -295,21 +305,27 @@ MODULES = (
         "galera_service/writer",
         6,
         15,
-        f"{_members('routing/writer', 'routing/claim', 'routing/lb-', 'routing/leaving')} {_BALANCER}",
+        f"services/supervisor/ {_members('peers/members', 'supervision/supervisor')} {_BALANCER}",
     ),
     Module(
         "galera_service/fail_open",
         3,
         24,
-        _members("routing/writer", "routing/poll", "routing/claim", "routing/lb-"),
+        f"{_members('supervision/poll')} {_supervisor('health', 'rules', 'run_files', 'sql')}",
     ),
     Module(
         "galera_service/sessions",
         6,
         36,
-        f"{_members('routing/claim')} components/dead_peers.py services/load_balancer/writer.lua",
+        f"{_supervisor('role', 'rules')} components/dead_peers.py services/load_balancer/writer.lua",
     ),
-    Module("galera_service/current_reads", 3, 37, _members("routing/local_reads", "routing/claim")),
+    Module("galera_service/current_reads", 3, 37, _supervisor("role", "server")),
+    Module(
+        "galera_service/single_writer",
+        5,
+        10,
+        f"{_supervisor('role', 'rules', 'server')} {_members('peers/notify', 'server/read_only')}",
+    ),
     Module("galera_service/read_only", 3, 36, f"{_members('server/read_only')} providers/galera/sql.py"),
     Module("galera_service/changed_host", 1, 42, "providers/galera/definers.py"),
     Module("galera_service/login_audit", 1, 36, "services/agent_common/login.py"),
