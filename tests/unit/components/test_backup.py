@@ -243,7 +243,7 @@ def test_both_bundles_begin_where_they_have_to(on: FakeEngine, tmp_path: Path) -
         name: base64.b64decode(on[CONFIG, name].plain["data"]).decode()
         for name in ("galera-scripts", "backup-scripts")
     }
-    for name, start in (("galera-scripts", "beside"), ("backup-scripts", "agent")):
+    for name, start in (("galera-scripts", "entrypoint"), ("backup-scripts", "agent")):
         assert bundles[name].splitlines()[-1].split("/")[-1] == f'{start} "$@"'
     laid = bundles["galera-scripts"].replace("/opt/galera-swarm", str(tmp_path))
     subprocess.run(["bash", "-c", "sed '$d' | bash"], input=laid, text=True, check=True, timeout=30)

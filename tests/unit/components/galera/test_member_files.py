@@ -1,6 +1,10 @@
 """A container has the members' scripts in one directory, whichever folder of the source they come from."""
 
-from components.galera.member_files import script_texts
+import subprocess
+import sys
+from pathlib import Path
+
+from components.galera.member_files import script_texts, supervisor_texts
 from tests.member_scripts import OVERLAYS, SOURCE, program_dir
 
 
@@ -10,4 +14,11 @@ def test_every_script_is_shipped_under_a_name_of_its_own() -> None:
 
 
 def test_the_tests_run_the_scripts_that_are_shipped() -> None:
-    assert {path.name for path in program_dir().iterdir()} == {*script_texts("mariadb"), *OVERLAYS}
+    packages = {name.partition("/")[0] for name in supervisor_texts()}
+    assert {path.name for path in program_dir().iterdir()} == {*script_texts("mariadb"), *packages, *OVERLAYS}
+
+
+def test_the_supervisor_needs_only_the_files_that_are_shipped(tmp_path: Path) -> None:
+    """As in a container, no installed package can be imported."""
+    command = [sys.executable, "-S", "-B", "-P", "-c", "import galera_swarm.services.supervisor.__main__"]
+    subprocess.run(command, cwd=tmp_path, env={"PYTHONPATH": str(program_dir())}, check=True, timeout=60)
