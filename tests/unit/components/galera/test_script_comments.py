@@ -1,5 +1,6 @@
 """Comments are removed from the members' scripts, and nothing else is."""
 
+import ast
 import re
 import shutil
 import subprocess
@@ -10,13 +11,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from components.galera import member_files
+from components.galera.script_bundle import pymysql_texts
 from components.galera.script_comments import ScriptError, without_comments
 
 SERVICES = Path(__file__).parents[4] / "galera_swarm" / "services"
 SHIPPED = sorted(
-    path
-    for path in (*(SERVICES / "galera").rglob("*"), *(SERVICES / "backup" / "member").iterdir())
-    if path.is_file() and path.suffix != ".sql"
+    path for path in (SERVICES / "galera").rglob("*") if path.is_file() and path.suffix != ".sql"
 )
 #: Code in which a "#", a quote or a blank line is no comment, or could make a reader lose its place.
 CODE = [
@@ -46,6 +46,27 @@ def parsed(text: str) -> str:
     else:
         command, text = ["bash"], f"whole() {{\n{text}\n}}\ndeclare -f whole"
     return subprocess.run(command, input=text, capture_output=True, text=True, check=True).stdout
+
+
+def parsed_python(text: str) -> str:
+    """Return the program as Python understands it, with empty docstrings."""
+    tree = ast.parse(text)
+    for node in ast.walk(tree):
+        if (
+            isinstance(node, ast.Expr)
+            and isinstance(node.value, ast.Constant)
+            and isinstance(node.value.value, str)
+        ):
+            node.value = ast.Constant("")
+    return ast.dump(tree)
+
+
+def test_shipped_python_keeps_its_meaning() -> None:
+    library = pymysql_texts()
+    for name, shipped in member_files.supervisor_texts().items():
+        if name.endswith(".py"):
+            source = library.get(name) or (SERVICES.parents[1] / name).read_text()
+            assert parsed_python(shipped) == parsed_python(source), name
 
 
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda path: str(path.relative_to(SERVICES)))
@@ -89,6 +110,21 @@ def test_a_comment_inside_a_command_goes_without_changing_it(text: str) -> None:
 def test_perl_keeps_what_only_looks_like_a_comment() -> None:
     code = "#!/usr/bin/perl\nprint $#ARGV, ' # a', \" # b\";"
     assert without_comments("a", f"{code}    # it's\n\n  # more\n") == f"{code}\n"
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "stripped"),
+    [
+        ("a.py", "# it's\n\nx = ' # a'  # b\n", "x = ' # a'\n"),
+        ("a.py", 'x = """\n# a\n\n"""\n', 'x = """\n# a\n\n"""\n'),
+        ("a.py", "x = [\n    1,  # a\n    # b\n\n]\n", "x = [\n    1,\n]\n"),
+        ("a.py", 'async def f():\n    """One.\n\n    Two.\n    """\n', 'async def f():\n    ""\n'),
+        ("a.py", "# a\n", "\n"),
+        ("a.sql", "-- it's\n--\nSELECT 1\n  -- a\n--1, ' -- b';\n", "SELECT 1\n--1, ' -- b';\n"),
+    ],
+)
+def test_python_and_sql_keep_what_only_looks_like_a_comment(name: str, text: str, stripped: str) -> None:
+    assert without_comments(name, text) == stripped
 
 
 @pytest.mark.parametrize(
