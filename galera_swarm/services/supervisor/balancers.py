@@ -36,8 +36,8 @@ class Balancers:
         self._token, self._clock = _digest(f"load-balancer/{exchange_token}"), clock
         self._checks: dict[tuple[str, str], _Check] = {}
         self._numbers: dict[str, tuple[float, str]] = {}
+        #: The addresses from which the server accepts a PROXY header.
         self.trusted: frozenset[str] = frozenset()
-        """The addresses from which the server accepts a PROXY header."""
 
     def record(self, address: str, path: str, status: int, state: str) -> None:
         """Only a load balancer can tell the sessions of its two ports apart, so it sends its `state`.

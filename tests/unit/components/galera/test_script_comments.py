@@ -164,3 +164,12 @@ def test_editing_a_comment_changes_nothing_that_members_get(
             path.write_text(edited)
     monkeypatch.setattr(member_files, "_SCRIPTS", tmp_path)
     assert member_files.script_texts("mariadb") == before
+
+
+def test_editing_the_supervisors_comments_and_docstrings_changes_nothing_that_members_get() -> None:
+    for path in (*SERVICES.glob("supervisor/*.py"), *SERVICES.glob("supervisor/*.sql")):
+        text = path.read_text()
+        edited = re.sub(r"^( *(?:#:?|--) )(.*)", r"\1\2 isn't\n\1the same", text, flags=re.M)
+        edited = re.sub(r'^( *""")(?=\w)', r"\1Edited.\n\n", edited, flags=re.M)
+        assert edited != text
+        assert without_comments(path.name, edited) == without_comments(path.name, text), path.name
