@@ -86,8 +86,8 @@ class Server:
     @contextmanager
     def _setting(self, values: str, usual_values: str) -> Iterator[None]:
         """Raises SqlError if the connection was replaced meanwhile, since the new one lacks the values."""
-        self._session.rows(f"SET SESSION {values}")
         connection = self._session.open()
+        self._session.rows(f"SET SESSION {values}")
         try:
             yield
             if self._session.open() is not connection:

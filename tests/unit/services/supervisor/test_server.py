@@ -67,7 +67,7 @@ def test_only_the_read_that_catches_up_waits() -> None:
     assert ("wsrep_sync_wait = 1" in waits, read, usual) == (True, "SELECT 1", f"SET SESSION {DIRTY_READS}")
 
 
-@pytest.mark.parametrize("statement", ["^SELECT 1$"])
+@pytest.mark.parametrize("statement", ["wsrep_sync_wait = 1", "^SELECT 1$"])
 def test_a_replaced_connection_has_not_waited(statement: str) -> None:
     it = Watched()
 
