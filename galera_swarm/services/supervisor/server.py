@@ -57,6 +57,7 @@ class Server:
         self._keeps_sync_wait = keeps_sync_wait
         self._writable_run = self._local_reads_run = ""
         self._local_readers: _LocalReaders | None = None
+        self._has_caught_up = False
         self._errors = ErrorLog("switch this member's read_only")
 
     def assume_writer(self) -> None:
@@ -72,6 +73,7 @@ class Server:
 
         or_refused: also if every login is refused, which need not leave the cluster without a writer.
         """
+        self._has_caught_up = False
         try:
             self._session.open()
         except SqlError as exc:
@@ -81,6 +83,7 @@ class Server:
                 self._session.rows("SELECT 1")
         except SqlError:
             return False
+        self._has_caught_up = True
         return True
 
     @contextmanager
@@ -139,7 +142,7 @@ class Server:
     # ---- local readers ----
 
     def allow_local_reads(self) -> None:
-        if not self._keeps_sync_wait:
+        if self._has_caught_up and not self._keeps_sync_wait:
             self._local_reads_run, self._local_readers = self._running(), None
             with suppress(SqlError):
                 self._session.rows("SET GLOBAL wsrep_sync_wait = 0")

@@ -42,8 +42,9 @@ class Watched:
         ([LOST] * 9, [], False, "waits"),
         ([], TIMED_OUT, False, "waits"),
         ([DENIED] * 9, [], False, "writer"),
+        ([DENIED], [], False, "writer"),
     ],
-    ids=["current", "the user's value", "behind", "frozen", "no quorum", "login refused"],
+    ids=["current", "the user's value", "behind", "frozen", "no quorum", "login refused", "refused once"],
 )
 def test_only_a_member_that_has_caught_up_reads_without_waiting(
     login: list[SqlError], read: Rows | SqlError, outcome: str, *, keeps_sync_wait: bool
