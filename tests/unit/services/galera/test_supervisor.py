@@ -82,6 +82,17 @@ def test_a_single_writers_ids_are_consecutive(shell: Shell, writers: str, *, is_
     assert ("wsrep_auto_increment_control=OFF" in lines) == is_consecutive
 
 
+@pytest.mark.parametrize(("file", "is_told"), [("reserved", True), ("other", False)])
+def test_a_supervisor_with_a_reservation_learns_of_a_new_server(
+    shell: Shell, file: str, *, is_told: bool
+) -> None:
+    """It may have been dead or hung during the restart, and would stay the writer of a read-only server."""
+    (shell.run_dir / file).touch()
+    shell.peers.program("mariadbd", ":")
+    shell.run('node_address=10.0.0.1 view_floor=-1 action=join; start_server "" - && wait', **ONE)
+    assert (shell.run_dir / "lost-quorum").exists() == is_told
+
+
 # ---- the fence in notify ----
 
 
