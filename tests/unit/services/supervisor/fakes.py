@@ -65,7 +65,8 @@ class FakeServer(Server):
     """Notes what clients would notice in `seen`. is_locked: only force makes it read-only."""
 
     def __init__(self, seen: list[str]) -> None:
-        self.seen, self.on_catch_up = seen, lambda: None
+        self.seen = seen
+        self.on_catch_up: Callable[[], object] = lambda: None
         self.is_behind = self.has_readers = self.is_writable = self.is_locked = self.is_frozen = False
 
     def assume_writer(self) -> None:
