@@ -16,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from galera_swarm.services.supervisor import health_port, sql
 from galera_swarm.services.supervisor.balancers import Balancers
@@ -62,7 +63,7 @@ async def supervise(
         role=role,
         balancers=balancers,
         metrics=partial(metrics, files, program_dir),
-        close_balancer=partial(closers.submit, drains.close_balancer),
+        close_balancer=lambda address: closers.submit(drains.close_balancer, address),
     )
 
     _repeat("drain clients", drains.follow_stop_request, 0.2)
@@ -104,7 +105,12 @@ async def _keep_role(role: WriterRole, files: RunFiles) -> None:
     """The scripts write to the FIFO `news` when the view or the phase changes, which clients may wait for."""
     loop, news, errors = asyncio.get_running_loop(), asyncio.Event(), ErrorLog("choose the writer")
     fifo = os.open(files.run_dir / "news", os.O_RDWR | os.O_NONBLOCK)
-    loop.add_reader(fifo, lambda: os.read(fifo, 64) and news.set())
+
+    def wake() -> None:
+        os.read(fifo, 64)
+        news.set()
+
+    loop.add_reader(fifo, wake)
     with ThreadPoolExecutor(1) as worker:
         while True:
             signal.alarm(_HUNG_SECONDS)
@@ -128,7 +134,8 @@ async def _ask_all(questions: list[Question], unless: asyncio.Event) -> dict[Que
         return {}
     asked = asyncio.gather(*map(health_port.ask, questions))
     outdated = asyncio.ensure_future(unless.wait())
-    await asyncio.wait([asked, outdated], return_when=asyncio.FIRST_COMPLETED)
+    either: list[asyncio.Future[Any]] = [asked, outdated]
+    await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
     outdated.cancel()
     return dict(zip(questions, asked.result(), strict=True)) if asked.done() else {}
 

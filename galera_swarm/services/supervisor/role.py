@@ -44,7 +44,7 @@ class WriterRole:
         self._policy, self._files, self._server = policy, files, server
         self._balancers, self._clock = balancers, clock
         self._answers: dict[Question, Answer] = {}
-        self._view, self._was_standby = View(), False
+        self._view = View()
         self._last_turn = self._read_only_due = self._unsought_after = clock()
         self._handover: Handover | None = None
         self.stage = Stage.FOLLOWER
@@ -140,9 +140,10 @@ class WriterRole:
         current = self._files.observe()
         if current.view != member.view or current.phase != "primary" or current.has_lost_quorum:
             return
-        self._was_standby = self._files.is_standby()
+        is_standby = self._files.is_standby()
+        self._files.flag(run_files.WAS_STANDBY, is_set=is_standby)
         self._server.allow_local_reads()
-        if self._policy.is_enforced and not self._was_standby and not self._open():
+        if self._policy.is_enforced and not is_standby and not self._open():
             return
         self._handover = None
         self._enter(Stage.WRITER)
@@ -161,26 +162,20 @@ class WriterRole:
         """
         if self.is_writer or not self._policy.is_enforced:
             is_standby = self._files.is_standby()
-            if is_standby or not self._was_standby or self._open():
-                self._was_standby = is_standby
+            if is_standby != self._files.has(run_files.WAS_STANDBY) and (is_standby or self._open()):
+                self._files.flag(run_files.WAS_STANDBY, is_set=is_standby)
         elif not self.has_reserved and self._clock() >= self._read_only_due:
             self._server.stay_read_only()
             self._read_only_due = self._clock() + _READ_ONLY_SECONDS
 
     def _fence(self) -> None:
         """The others may have another writer by now. `notify` keeps the server waiting until this is done."""
-        if self._refuses_writes(by_force=True):
+        if self._refuses_writes():
             self._begin_handover()
             self._files.flag(run_files.LOST_QUORUM, is_set=False)
 
-    def _refuses_writes(self, *, by_force: bool) -> bool:
-        """Try without closing sessions first, since they may go on reading."""
-        server = self._server
-        return (
-            not self._policy.is_enforced
-            or server.refuse_writes()
-            or (by_force and server.refuse_writes(by_force=True))
-        )
+    def _refuses_writes(self) -> bool:
+        return not self._policy.is_enforced or self._server.refuse_writes()
 
     def _begin_handover(self) -> None:
         if self.is_writer:
@@ -201,7 +196,7 @@ class WriterRole:
         is_busy = is_gentle and (has_readers or (self._policy.is_enforced and self._files.has("runs-events")))
         if handover and not self._have_sessions_ended(handover, member, is_busy=is_busy):
             return False
-        if not self._refuses_writes(by_force=not is_gentle):
+        if not self._refuses_writes():
             return False
         self._handover = None
         self._enter(then)

@@ -11,6 +11,8 @@ WRITER, RESERVED = "writer", "reserved"
 LOST_QUORUM = "lost-quorum"
 #: `drain` creates this before the server stops, and waits for its removal.
 STOP_REQUEST = "drain-request"
+#: This exists until the member has been opened after a time as a standby.
+WAS_STANDBY = "was-standby"
 _DRAINING = "draining"
 
 

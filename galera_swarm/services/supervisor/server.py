@@ -14,6 +14,7 @@ from pathlib import Path
 
 from galera_swarm.services.supervisor import sessions
 from galera_swarm.services.supervisor.log import ErrorLog
+from galera_swarm.services.supervisor.rules import CUT_AFTER
 from galera_swarm.services.supervisor.sessions import APPLICATIONS, REPLICAS, from_hosts
 from galera_swarm.services.supervisor.sql import DIRTY_READS, Session, SqlError, is_refusal
 
@@ -22,6 +23,12 @@ _CURRENT_READS = "wsrep_sync_wait = 1, wsrep_dirty_reads = OFF"
 _MAY_WRITE = (
     f"id <> CONNECTION_ID() AND NOT {REPLICAS}"
     " AND user NOT IN ('system user', 'event_scheduler', 'galera_swarm_monitor', 'mysql')"
+)
+#: InnoDB's list can be 0.1 s old, so the statement's text counts too.
+_COMMITTING = (
+    f"{APPLICATIONS} AND command NOT IN ('Sleep', 'Killed') AND (info LIKE 'COMMIT%' OR id IN"
+    " (SELECT trx_mysql_thread_id FROM information_schema.innodb_trx"
+    " WHERE trx_rows_modified > 0 AND trx_state <> 'ROLLING BACK'))"
 )
 
 
@@ -55,7 +62,7 @@ class Server:
     ) -> None:
         self._session, self._running, self._close_later = session, running, close_later
         self._keeps_sync_wait = keeps_sync_wait
-        self._writable_run = self._local_reads_run = ""
+        self._writable_run = self._rejecting_run = self._local_reads_run = ""
         self._local_readers: _LocalReaders | None = None
         self._has_caught_up = False
         self._errors = ErrorLog("switch this member's read_only")
@@ -105,16 +112,31 @@ class Server:
         self._writable_run = self._running()  # A statement may take effect after its client's timeout.
         return self._set_read_only("OFF")
 
-    def refuse_writes(self, *, by_force: bool = False) -> bool:
-        """Return whether the server is known to be read-only, as it is from its start."""
-        if not self._is_running(self._writable_run):
-            return True
-        if by_force:
-            with suppress(SqlError):
-                sessions.kill(self._session, sessions.find(self._session, _MAY_WRITE))
-        if self._set_read_only("ON"):
-            self._writable_run = ""
-        return not self._writable_run
+    def refuse_writes(self) -> bool:
+        """Return whether it is known that no client can commit, as from the server's start."""
+        if self._is_running(self._writable_run):
+            try:
+                if not self._set_read_only("ON"):
+                    self._reject_queries()
+                if self._is_committing():
+                    return False
+            except SqlError:
+                return False
+        self._writable_run = ""
+        return True
+
+    def _reject_queries(self) -> None:
+        """read_only waits for running writes and their rollback. This takes no lock, but ends reads too."""
+        if self._session.rows("SELECT @@wsrep_reject_queries")[0][0] == "NONE":
+            self._rejecting_run = self._running()
+            self._session.rows("SET GLOBAL wsrep_reject_queries = ALL")
+        sessions.kill(self._session, sessions.find(self._session, _MAY_WRITE))
+        self._set_read_only("ON")
+
+    def _is_committing(self) -> bool:
+        """Under Galera, read_only does not wait for a COMMIT, which the next writer could then miss."""
+        sessions.kill(self._session, sessions.find(self._session, f"{_COMMITTING} AND time >= {CUT_AFTER}"))
+        return bool(sessions.find(self._session, _COMMITTING))
 
     def stay_read_only(self) -> None:
         """Undo a manual change. That also opens the session before this member may need it."""
@@ -125,10 +147,13 @@ class Server:
         try:
             with self._setting("wsrep_on = OFF, lock_wait_timeout = 1", "wsrep_on = ON"):
                 self._session.rows(f"SET GLOBAL read_only = {value}")
+            if self._is_running(self._rejecting_run):
+                self._session.rows("SET GLOBAL wsrep_reject_queries = NONE")
         except SqlError as exc:
             if is_refusal(exc):
                 self._errors.failed(exc)
             return False
+        self._rejecting_run = ""
         self._errors.succeeded()
         return True
 

@@ -52,7 +52,7 @@ class Session:
         try:
             with self.open().cursor() as cursor:
                 cursor.execute(statement)
-                return cursor.fetchall()
+                return list(cursor.fetchall())
         except SqlError as exc:
             if not is_refusal(exc) or exc.args[0] == _LACKS_PRIVILEGE:  # A better login may work by then.
                 self.close()

@@ -1,7 +1,8 @@
 """Only one member accepts an application's writes, whatever fails. The members are plain containers."""
 
 from collections.abc import Iterator
-from contextlib import closing, suppress
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from typing import Any
 
@@ -93,6 +94,15 @@ def others(writer: int) -> list[int]:
     return [n for n in ALL if n != writer]
 
 
+@contextmanager
+def taken_out(members: Members, n: int) -> Iterator[None]:
+    members.sql(n, "SET GLOBAL wsrep_desync = ON")
+    try:
+        yield
+    finally:
+        members.sql(n, "SET GLOBAL wsrep_desync = OFF")
+
+
 def test_ids_are_consecutive_and_only_the_writer_accepts_rows(
     cluster: Balancers, members: Members, writer: int
 ) -> None:
@@ -153,8 +163,7 @@ def test_a_handover_moves_the_writes_and_the_events(
     members.sql(others(writer)[0], "SET GLOBAL event_scheduler = ON")
     eventually("an event on the writer", lambda: runs_events(writer))
     readers = {n: session(own_port(members, n)) for n in others(writer)}
-    members.sql(writer, "SET GLOBAL wsrep_desync = ON")
-    try:
+    with taken_out(members, writer):
         eventually("another writer", lambda: cluster.agreed() != f"galera-{writer}")
         successor = int(cluster.agreed().removeprefix("galera-"))
         assert accepting(members) == [successor]
@@ -163,9 +172,48 @@ def test_a_handover_moves_the_writes_and_the_events(
         forget_tls_errors()
         (other,) = set(readers) - {successor}
         assert rows(readers[other], "SELECT @@wsrep_node_name") == [(f"galera-{other}",)]
-    finally:
-        members.sql(writer, "DROP EVENT app.tick")
-        members.sql(writer, "SET GLOBAL wsrep_desync = OFF")
+    members.sql(writer, "DROP EVENT app.tick")
+
+
+def test_the_next_writer_has_a_commit_that_was_under_way(
+    cluster: Balancers, members: Members, writer: int
+) -> None:
+    """The commit is large, and on the member's own port, where no load balancer waits for it."""
+    with session(own_port(members, writer), 100) as client, ThreadPoolExecutor() as pool:
+        client.query("CREATE OR REPLACE TABLE bulk (id INT PRIMARY KEY)")
+        client.query("BEGIN")
+        client.query("INSERT INTO bulk SELECT seq FROM seq_1_to_300000")
+        with taken_out(members, writer):
+            eventually("its handover", lambda: health(members.address(writer), "/writer") != 200)
+            commit = pool.submit(client.commit)
+            eventually("another writer", lambda: cluster.agreed() != f"galera-{writer}")
+            with session(cluster.endpoints[0], 100) as reader:
+                seen = rows(reader, "SELECT COUNT(*) FROM bulk")
+            assert commit.exception() or seen == [(300000,)]
+
+
+def test_a_long_rollback_does_not_keep_the_next_writer_waiting(
+    cluster: Balancers, members: Members, writer: int
+) -> None:
+    """The member is slowed down, so that its rollback takes far longer than the handover."""
+    switches = "SELECT @@read_only, @@wsrep_reject_queries"
+    modified = "SELECT COALESCE(MAX(trx_rows_modified), 0) > 500000 FROM information_schema.innodb_trx"
+    with session(cluster.endpoints[0], 100) as client, ThreadPoolExecutor() as pool:
+        client.query(
+            "CREATE OR REPLACE TABLE bulk (id INT PRIMARY KEY, n INT, KEY (n)) SELECT 0 AS id, 0 AS n"
+        )
+        pool.submit(client.query, "INSERT INTO bulk SELECT seq, CRC32(seq) % 1000 FROM seq_1_to_20000000")
+        eventually("half a million rows", lambda: members.sql(writer, modified) == ((1,),))
+        docker("update", "--cpus", "0.1", members.name(writer))
+        try:
+            with taken_out(members, writer):
+                eventually("another writer", lambda: len(accepting(members, *others(writer))) == 1)
+                assert members.sql(writer, switches) == ((0, "ALL"),)
+                assert accepting(members, writer) == []
+                docker("update", "--cpus", "2", members.name(writer))
+                eventually("the rollback's end", lambda: members.sql(writer, switches) == ((1, "NONE"),))
+        finally:
+            docker("update", "--cpus", "2", members.name(writer))
 
 
 def test_members_that_cannot_ask_the_writer_do_not_replace_it(members: Members, writer: int) -> None:

@@ -99,10 +99,10 @@ begin_upgrade() {
 	SQL
 }
 
-# Only a full check reliably stamps a table with this release.
+# Rebuilding a table stamps it with this release. A check would not, on a read-only server.
 end_upgrade() {
     run_unreplicated <<-SQL
-		CHECK TABLE mysql.global_priv;
+		ALTER TABLE mysql.global_priv FORCE;
 		DROP USER galera_swarm_upgrade@localhost;
 		DROP TABLE mysql.$upgrade_marker_table;
 	SQL

@@ -23,10 +23,14 @@ state_changes() { grep -aoE '(Shifting|Restored state) [^ ]+ -> [^ ]+' "$log_fil
 # Corrects the caller's array server_vars. Views are applied in order with transactions, so a server that a
 # client has locked still reports its last Primary view after it was cut off. Its log shows OPEN then, and
 # PRIMARY once it is back, for as long as the lock keeps it from requesting the transactions that it missed.
+# A long schema change does the same.
 correct_cluster_status() {
-    may_lag && [[ $(state_changes 2>/dev/null) == *' -> '@(OPEN|PRIMARY) ]] || return 0
+    { may_lag || is_held_up; } && [[ $(state_changes 2>/dev/null) == *' -> '@(OPEN|PRIMARY) ]] || return 0
     server_vars[wsrep_cluster_status]=non-Primary
 }
+
+# Returns 0 if transactions seemed to wait at the last poll, and none was committed since.
+is_held_up() { [[ -n ${suspected-} && ${server_vars[wsrep_last_committed]-} == "${position-}" ]]; }
 
 # A donor asks for no flow control, so nothing limits its queue. Nor does a member that was locked (locks.sh).
 may_lag() {

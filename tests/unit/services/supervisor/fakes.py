@@ -62,12 +62,12 @@ class FakeSession(Session):
 
 
 class FakeServer(Server):
-    """Notes what clients would notice in `seen`. is_locked: only force makes it read-only."""
+    """Notes what clients would notice in `seen`."""
 
     def __init__(self, seen: list[str]) -> None:
         self.seen = seen
         self.on_catch_up: Callable[[], object] = lambda: None
-        self.is_behind = self.has_readers = self.is_writable = self.is_locked = self.is_frozen = False
+        self.is_behind = self.has_readers = self.is_writable = self.is_frozen = False
 
     def assume_writer(self) -> None:
         pass
@@ -80,8 +80,8 @@ class FakeServer(Server):
         self.is_writable = not self.is_frozen
         return self.is_writable
 
-    def refuse_writes(self, *, by_force: bool = False) -> bool:
-        if not self.is_frozen and (by_force or not self.is_locked):
+    def refuse_writes(self) -> bool:
+        if not self.is_frozen:
             self.is_writable = False
         return not self.is_writable
 

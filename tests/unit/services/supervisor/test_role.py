@@ -144,16 +144,12 @@ _SINGLE_WRITER = {
         f"set is_frozen; {_YIELDS}; {_UNUSED}; turn 99; set is_frozen no; turn 99",
         "reserved+writes reserved+writes free",
     ),
-    "a lock gets time before force": (
-        f"set is_locked; {_YIELDS}; {_UNUSED}; turn 5; turn 6",
-        "reserved+writes reserved+writes free",
-    ),
     "its events stop first": (
         f"write runs-events; {_YIELDS}; {_UNUSED}; turn 1; remove runs-events; turn 2",
         "reserved+writes closes reserved+writes free",
     ),
     "it has lost quorum": (
-        "set is_locked; writer; write lost-quorum; turn 0; turn 1",
+        "writer; write lost-quorum; turn 0; turn 1",
         "reserved writer+writes",
     ),
     "a follower was made writable": ("says old/ 200; turn 0; set is_writable; turn 2", "free free"),
@@ -161,6 +157,10 @@ _SINGLE_WRITER = {
     "a standby is promoted": (
         "write read-only on; turn 0; turn 0; turn 9; remove read-only; turn 9",
         "reserved writer writer writer+writes",
+    ),
+    "a standby is promoted while its supervisor is dead": (
+        "write read-only on; turn 0; turn 0; remove read-only; start; turn 9",
+        "reserved writer writer+writes",
     ),
     "its supervisor died in a handover": (
         f"{_YIELDS}; start; turn 1; {_UNUSED}; turn 2",

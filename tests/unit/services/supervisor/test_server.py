@@ -13,14 +13,22 @@ LOCAL_READS = "SET GLOBAL wsrep_sync_wait = 0"
 
 
 class Watched:
-    """A server whose newest connection is 12. Sessions 7 and 8 meet every condition."""
+    """A server whose newest connection is 12. Sessions 7 and 8 meet every condition, but do not commit."""
 
     def __init__(self, *, keeps_sync_wait: bool = False) -> None:
         self.run = "first"
         self.closed: list[str] = []
         self.found: Rows = [(7, "192.0.2.1:1"), (8, "192.0.2.1:2")]
+        self.committing: Rows = []
         self.session = FakeSession(
-            {"UNIX_TIMESTAMP": [(1000,)], "'Connections'": [("", "12")], "processlist": lambda: self.found}
+            {
+                "COMMIT%.* time >=": [],
+                "COMMIT%": lambda: self.committing,
+                "@@wsrep_reject": [("NONE",)],
+                "UNIX_TIMESTAMP": [(1000,)],
+                "'Connections'": [("", "12")],
+                "processlist": lambda: self.found,
+            }
         )
         self.server = Server(
             self.session, lambda: self.run, self.closed.append, keeps_sync_wait=keeps_sync_wait
@@ -82,7 +90,7 @@ def test_a_replaced_connection_has_not_waited(statement: str) -> None:
 
 def test_a_server_is_read_only_from_its_start() -> None:
     it = Watched()
-    it.session.replies["read_only = ON"] = LOST
+    it.session.replies["GLOBAL (read_only = ON|wsrep_reject)"] = LOST
     assert it.server.refuse_writes()
     assert it.server.accept_writes()
     assert not it.server.refuse_writes()
@@ -107,13 +115,34 @@ def test_read_only_is_switched_without_galera() -> None:
 
 
 @pytest.mark.parametrize(
-    ("by_force", "kills"), [(False, []), (True, ["KILL CONNECTION 7", "KILL CONNECTION 8"])]
+    ("read_only", "rejects", "statements"),
+    [
+        ([], "NONE", "ON ON"),
+        (TIMED_OUT, "NONE", "ON ALL 7 8 ON ON NONE"),
+        (TIMED_OUT, "ALL", "ON 7 8 ON ON"),
+    ],
+    ids=["nothing runs", "a write holds its lock", "an operator's setting stays"],
 )
-def test_only_force_closes_sessions(kills: list[str], *, by_force: bool) -> None:
+def test_queries_are_rejected_only_until_it_is_read_only(
+    read_only: Rows | SqlError, rejects: str, statements: str
+) -> None:
+    it = Watched()
+    it.session.replies |= {"read_only = ON": read_only, "@@wsrep_reject": [(rejects,)]}
+    it.server.assume_writer()
+    assert it.server.refuse_writes()
+    it.session.replies["read_only = ON"] = []
+    it.server.stay_read_only()
+    assert [text.split()[-1] for text in it.session.matching("^(KILL|SET GLOBAL)")] == statements.split()
+
+
+def test_a_commit_that_is_under_way_is_waited_for() -> None:
     it = Watched()
     it.server.assume_writer()
-    assert it.server.refuse_writes(by_force=by_force)
-    assert it.session.matching("KILL|read_only") == [*kills, "SET GLOBAL read_only = ON"]
+    it.committing = [(7, "192.0.2.1:1")]
+    assert not it.server.refuse_writes()
+    it.committing = []
+    assert it.server.refuse_writes()
+    assert not it.session.matching("^KILL")
 
 
 def test_a_lasting_refusal_is_logged_once(capfd: pytest.CaptureFixture[str]) -> None:
