@@ -9,9 +9,9 @@ import pulumi
 
 from components.host import DiskPlan, EnginePlan, ExistingPlan, FirewallPlan, HostPlan, TimePlan
 from components.host.images import RegistryAccount
-from galera_swarm.settings import Server, Settings
+from galera_swarm.settings import Server, Settings, writers
 from galera_swarm.settings.model.host import DataDisk
-from galera_swarm.settings.ports import peer_ports, ports_of
+from galera_swarm.settings.ports import client_ports, peer_ports
 from providers.softlayer import VirtualGuestArgs, mark_of
 from providers.softlayer.guest_inputs import GuestInputs, has_local_disks
 from providers.stateless import changed
@@ -124,9 +124,7 @@ def _existing_plan(settings: Settings, server: Server) -> ExistingPlan | None:
     return ExistingPlan(
         user=server.existing.user,
         peer_ports=tuple(str(port) for port in closed),
-        client_ports=tuple(
-            str(port) for port in ports_of(settings.config, server.name) if port not in closed
-        ),
+        client_ports=tuple(client_ports(settings.config, server.name, writers.deployed(settings.deployed))),
     )
 
 

@@ -5,7 +5,8 @@ They are checked for conflicts before a deployment, and opened in the firewall o
 
 from dataclasses import dataclass
 
-from galera_swarm.settings.model import StackConfig, member_services, monitoring_place
+from galera_swarm.settings.model import StackConfig, member_services, monitoring_place, moved_port
+from galera_swarm.settings.writers import Deployed
 
 #: The members' health port. It is published only for Consul, whose agents check the members there.
 _HEALTH_PORT = 9200
@@ -74,6 +75,20 @@ def ports_of(config: StackConfig, server: str) -> list[OpenPort]:
             protocols = ("tcp", "udp") if key in _ALSO_UDP else ("tcp",)
             found += [OpenPort(number=port, protocol=protocol, key=key) for protocol in protocols]
     return found
+
+
+def client_ports(config: StackConfig, server: str, runs: Deployed) -> list[str]:
+    """Return the ports that an existing server opens only to its clients' networks, as "3306/tcp".
+
+    A run changes the firewall before the services. So with load balancers, the list has the SQL ports of both
+    values of `database.writers`. Without, members can still have their own port after an interrupted run.
+    """
+    closed = peer_ports(config, server)
+    found = [str(port) for port in ports_of(config, server) if port not in closed]
+    for _, port, _ in member_services(config):
+        if config.load_balancer.enabled or moved_port(port) in runs.member_ports.values():
+            found += [f"{port}/tcp", f"{moved_port(port)}/tcp"]
+    return list(dict.fromkeys(found))
 
 
 def peer_ports(config: StackConfig, server: str) -> list[OpenPort]:

@@ -96,9 +96,12 @@ class StackConfig(Section):
 
     def own_port(self, port: int) -> int:
         """Return the port that members publish, given `database.port` or that of their group."""
-        if not self.is_single_writer:
-            return port
-        return port + OWN_PORT_OFFSET if port + OWN_PORT_OFFSET <= 65535 else port - OWN_PORT_OFFSET
+        return moved_port(port) if self.is_single_writer else port
+
+
+def moved_port(port: int) -> int:
+    """Return the members' own port while the load balancers publish `port`."""
+    return port + OWN_PORT_OFFSET if port + OWN_PORT_OFFSET <= 65535 else port - OWN_PORT_OFFSET
 
 
 @dataclass(frozen=True, kw_only=True)
