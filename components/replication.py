@@ -51,6 +51,7 @@ class ReplicationArgs:
     network_id: pulumi.Input[str]
     search_domains: Sequence[str]
     has_metrics: bool
+    has_one_writer: bool
     absent: Sequence[str] = ()
 
 
@@ -64,7 +65,12 @@ class Replication(pulumi.ComponentResource):
         present = [name for name in args.members if name not in args.absent]
         config = pulumi.Output.all(args.root_password, args.authority).apply(
             lambda credentials: agent_config(
-                args.source, *credentials, declared=args.declared, domain=args.domain, members=present
+                args.source,
+                *credentials,
+                declared=args.declared,
+                domain=args.domain,
+                members=present,
+                has_one_writer=args.has_one_writer,
             )
         )
         file_args = {
@@ -119,6 +125,7 @@ def agent_config(
     declared: Sequence[str],
     domain: int | None,
     members: Sequence[str] = (),
+    has_one_writer: bool = False,
 ) -> str:
     """Return the text of the agents' secret (replication_agent/config.py)."""
     config: dict[str, Any] = {
@@ -134,6 +141,7 @@ def agent_config(
         "declared": declared,
         "domain": domain,
         "members": members,
+        "has_one_writer": has_one_writer,
     }
     return json.dumps(config)
 
@@ -159,6 +167,7 @@ def declare_replication(
         network_id=infra.network.network_id,
         search_domains=infra.search_domains,
         has_metrics=settings.monitoring.enabled,
+        has_one_writer=settings.config.is_single_writer,
         absent=settings.database.absent,
     )
     agents = [

@@ -43,6 +43,12 @@ def test_the_sources_password_is_only_in_a_secret(on: FakeEngine) -> None:
     assert SOURCE["password"] not in repr([resource.plain for resource in on.registered.values()])
 
 
+@pytest.mark.parametrize("writers", ["one", "all"])
+def test_the_agents_know_whether_there_is_one_writer(stacks: Stacks, writers: str) -> None:
+    secret = stacks.deployed({**ON, "database.writers": writers})[SECRET, "replication-config"]
+    assert json.loads(base64.b64decode(secret.plain["data"]))["has_one_writer"] is (writers == "one")
+
+
 def test_another_source_address_restarts_no_member(stacks: Stacks, on: FakeEngine) -> None:
     changed = stacks.deployed({**ON, "database.replicateFrom": {**SOURCE, "host": "10.0.0.7"}}, previous=on)
     assert [what for what in touched(changed) if what.startswith(SERVICE)] == [

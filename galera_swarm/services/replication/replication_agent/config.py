@@ -16,6 +16,7 @@ class Config:
 
     databases: those to replicate; empty for all. declared: the accounts of `database.users`. domain: the
     `wsrep_gtid_domain_id` in the members' option file. members: the names of all configured members.
+    has_one_writer: all members but the writer stay read-only.
     """
 
     name: str
@@ -25,6 +26,7 @@ class Config:
     declared: Sequence[str] = ()
     domain: int | None = None
     members: Sequence[str] = ()
+    has_one_writer: bool = False
     run_dir: Path = Path("/run/galera-swarm-replication")
     metrics_dir: Path = Path("/run/backup-figures")
 
@@ -42,4 +44,5 @@ def read_config(environ: Mapping[str, str]) -> Config:
         declared=given["declared"],
         domain=given["domain"],
         members=given["members"],
+        has_one_writer=given["has_one_writer"],
     )

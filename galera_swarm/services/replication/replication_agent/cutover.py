@@ -31,7 +31,7 @@ from .position import Position
 from .replica import Replica
 from .server import Login, Server, is_stack
 from .snapshot import current_position
-from .state import State, has_one_writer, is_writable, make_writable
+from .state import State, is_writable, make_writable
 from .stored import Fence, Handover
 from .system import log_line
 from .upkeep import history_of, mirror_source, start_replica
@@ -72,7 +72,7 @@ def cut_over(config: Config, member: Server, control: Control, *, compares: bool
     except ReplicationError as exc:
         message = f"the cutover failed: {exc}. {_recovered(config)}"
         raise ReplicationError(message) from exc
-    finish(member, state)
+    finish(config, member, state)
     report_writable(config, f" Writes were unavailable for {time.monotonic() - began:.1f} s.")
     report_handover(state)
     report_source(config, fence, last)
@@ -167,7 +167,7 @@ def force(config: Config, member: Server, state: State) -> None:
     if events := state.stored.get("events"):
         restore_events(member, events, state.stored["databases"])
     _decide(member, state, last, token, left_open=left_open)
-    finish(member, state)
+    finish(config, member, state)
     report_writable(config)
     report_handover(state)
     if not left_open:
@@ -255,10 +255,10 @@ def _decide(member: Server, state: State, last: Position, token: str, *, left_op
     state.set(phase="opening", handover=handover)
 
 
-def finish(member: Server, state: State) -> None:
+def finish(config: Config, member: Server, state: State) -> None:
     """Completes a cutover from the phase `opening`; safe to repeat."""
     make_writable(member)
-    if not has_one_writer(member) and not wait_for(partial(is_writable, member), _OPEN_SECONDS, 0.05):
+    if not config.has_one_writer and not wait_for(partial(is_writable, member), _OPEN_SECONDS, 0.05):
         message = "the cutover is decided, but this member is still read-only; its log says why"
         raise ReplicationError(message)
     if (events := state.stored.get("events")) and events["enabled"] and events["scheduler"]:

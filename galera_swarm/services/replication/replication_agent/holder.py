@@ -71,7 +71,7 @@ class Holder:
                 log_line("Undoing an interrupted cutover")
                 cutover.undo(self._config, state)
             if state.phase == "opening":
-                cutover.finish(member, state)
+                cutover.finish(self._config, member, state)
             if state.phase in ("", "detached"):
                 self._consider(member, state)
             if state.is_copying and self._is_copy_due(state):

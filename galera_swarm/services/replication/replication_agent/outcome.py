@@ -17,7 +17,7 @@ from .fence import persist_fence, require_fenced
 from .locking import lock_writers
 from .position import Position
 from .snapshot import current_position
-from .state import State, has_one_writer, is_writable
+from .state import State, is_writable
 from .stored import Fence
 from .system import log_line
 from .verification import member_sessions
@@ -29,7 +29,7 @@ def report_writable(config: Config, more: str = "") -> None:
     """Reports that the cluster is writable, once its writer, or else every member, has confirmed it."""
     try:
         with member_sessions(replace(config, members=()), _SECONDS) as members:
-            enough = any if any(map(has_one_writer, members)) else all
+            enough = any if config.has_one_writer else all
             is_open = wait_for(lambda: enough(map(is_writable, members)), _OPEN_SECONDS)
             closed = [] if is_open else [member.name for member in members if not is_writable(member)]
     except ReplicationError as exc:

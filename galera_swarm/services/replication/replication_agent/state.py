@@ -78,13 +78,8 @@ def is_writable(server: Server) -> bool:
     return server.value("SELECT @@global.read_only") in (0, "OFF")
 
 
-def has_one_writer(member: Server) -> bool:
-    """Return whether all members but the writer stay read-only. Only such a cluster needs no ID steps."""
-    return member.variables.get("wsrep_auto_increment_control") == "OFF"
-
-
 def make_writable(cluster: Server) -> None:
-    """Makes the writer accept writes, or all members unless the cluster `has_one_writer`."""
+    """Makes the writer accept writes, or all members unless `Config.has_one_writer`."""
     cluster.rows(f"DROP TABLE IF EXISTS {READ_ONLY}")
 
 

@@ -113,32 +113,31 @@ def test_a_repeated_cutover_asks_the_members(monkeypatch: pytest.MonkeyPatch) ->
 
 
 @pytest.mark.parametrize(
-    ("id_steps", "read_only", "is_open"),
+    ("has_one_writer", "read_only", "is_open"),
     [
-        ("OFF", ["ON", "OFF"], True),
-        ("OFF", ["ON", "ON"], False),
-        ("ON", ["ON", "OFF"], False),
-        ("ON", [0, 0], True),
+        (True, ["ON", "OFF"], True),
+        (True, ["ON", "ON"], False),
+        (False, ["ON", "OFF"], False),
+        (False, [0, 0], True),
     ],
 )
 def test_the_writer_or_else_every_member_must_open(
-    monkeypatch: pytest.MonkeyPatch, id_steps: str, read_only: list[object], is_open: bool
+    monkeypatch: pytest.MonkeyPatch, has_one_writer: bool, read_only: list[object], is_open: bool
 ) -> None:
-    variables = {"wsrep_auto_increment_control": id_steps}
-    members = [MagicMock(value=MagicMock(return_value=value), variables=variables) for value in read_only]
+    members = [MagicMock(value=MagicMock(return_value=value)) for value in read_only]
     for member in members:
         member.name = "a member"
     monkeypatch.setattr(outcome, "replace", lambda config, **_: config)
     monkeypatch.setattr(outcome, "member_sessions", lambda *_: nullcontext(members))
     monkeypatch.setattr(outcome, "_OPEN_SECONDS", 0)
     with nullcontext() if is_open else pytest.raises(ReplicationError, match="still read-only"):
-        outcome.report_writable(MagicMock())
+        outcome.report_writable(MagicMock(has_one_writer=has_one_writer))
 
 
 def test_a_member_that_is_not_the_writer_completes_the_cutover() -> None:
     member, state = fake_server(), MagicMock(stored={})
-    member.variables["wsrep_auto_increment_control"], member.value.return_value = "OFF", "ON"
-    cutover.finish(member, state)
+    member.value.return_value = "ON"
+    cutover.finish(MagicMock(has_one_writer=True), member, state)
     state.set.assert_called_once_with(phase="detached")
 
 
