@@ -5,6 +5,7 @@ Pulumi deletes last, so a service that a run removes holds its port until the en
 
 from collections.abc import Iterator
 
+from galera_swarm.settings import my_cnf
 from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.checks.sharing import MEMBERS
 from galera_swarm.settings.model import member_count, member_names
@@ -44,6 +45,20 @@ def leaving_members(context: Context) -> Iterator[Problem]:
         yield Problem(key="database.members", value=str(config.database.members), text=text)
 
 
+def id_steps(context: Context) -> Iterator[Problem]:
+    """Warn of an option that the members override (services/galera/server/server.sh)."""
+    config, name = context.config, "wsrep_auto_increment_control"
+    for option in my_cnf.read(config.database.my_cnf)[0] if config.is_single_writer else ():
+        is_off = (option.value or "").strip("'\"").lower() in ("off", "0", "false")
+        if my_cnf.plain_name(option) == name and not is_off:
+            text = f"line {option.line} has no effect: with one writer, {name} is always OFF; remove it"
+            yield Problem(key="database.myCnf", text=text, severity="warning")
+
+
 _READS = ("database.writers", "database.port", "database.clusterName", "loadBalancer.enabled", *MEMBERS)
 
-CHECKS = (Check(reads=_READS, find=needs_balancers), Check(reads=_READS, find=leaving_members))
+CHECKS = (
+    Check(reads=_READS, find=needs_balancers),
+    Check(reads=_READS, find=leaving_members),
+    Check(reads=(*_READS, "database.myCnf"), find=id_steps),
+)

@@ -94,11 +94,19 @@ test_refuses = each_refused(
     [
         {**ALL, "loadBalancer.statsPort": 13306},
         {**ALL, "database.myCnf": "[mysqld]\nread_only = 0\n"},
-        {"database.myCnf": "[mysqld]\nwsrep_auto_increment_control = ON\nwsrep_OSU_method = TOI\n"},
+        {**ALL, "database.myCnf": "[mysqld]\nwsrep_auto_increment_control = ON\n"},
+        {"database.myCnf": "[mysqld]\nwsrep_auto_increment_control = off\nwsrep_OSU_method = TOI\n"},
     ],
 )
 def test_accepts(changes: dict[str, Any]) -> None:
-    sound(spoil(changes))
+    assert not problems_of(spoil(changes))
+
+
+@pytest.mark.parametrize("line", ["wsrep_auto_increment_control = ON", "loose-wsrep-auto-increment-control"])
+def test_id_steps_have_no_effect_with_one_writer(line: str) -> None:
+    (problem,) = problems_of(spoil({"database.myCnf": f"[mysqld]\n{line}\n"}))
+    assert (problem.key, problem.severity) == ("database.myCnf", "warning")
+    assert "line 2 has no effect" in problem.text
 
 
 @pytest.mark.parametrize(
