@@ -51,10 +51,10 @@ def declare_services(infra: Infrastructure, deployed: pulumi.StackReference) -> 
     engine_settings = _other_engine_settings(infra, galera)
 
     # The optional services.
-    consul = declare_consul(infra, galera) if settings.consul.enabled else None
     balancer = (
         declare_load_balancer(infra, galera, site_plan(settings)) if settings.load_balancer.enabled else None
     )
+    consul = declare_consul(infra, galera, balancer) if settings.consul.enabled else None
     site = declare_wordpress(infra, galera, balancer) if balancer and settings.wordpress.enabled else None
     aerospike = declare_aerospike(infra) if settings.aerospike.enabled else None
     replication = declare_replication(infra, galera, sql)

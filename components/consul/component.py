@@ -246,7 +246,7 @@ def named_in_certificates(settings: Settings) -> dict[str, str]:
     return {"datacenter": consul.datacenter, "domain": consul.domain} if consul.enabled else {}
 
 
-def declare_consul(infra: Infrastructure, galera: Cluster) -> Consul:
+def declare_consul(infra: Infrastructure, galera: Cluster, balancer: pulumi.Resource | None) -> Consul:
     """Declare Consul from the stack's settings, and export its outputs."""
     settings, consul = infra.settings, infra.settings.consul
     members = {
@@ -255,6 +255,7 @@ def declare_consul(infra: Infrastructure, galera: Cluster) -> Consul:
             cluster=settings.database.cluster_name,
             port=member.client_port,
             health_port=HEALTH_PORT,
+            balancer_port=settings.load_balancer.stats_port if settings.config.is_single_writer else None,
         )
         for member in settings.members
     }
@@ -273,7 +274,7 @@ def declare_consul(infra: Infrastructure, galera: Cluster) -> Consul:
             ports=Ports(**consul.ports.model_dump()),
             recursors=consul.recursors,
             resolver=consul.resolver,
-            database=[galera],
+            database=[galera, balancer] if balancer else [galera],
             metrics=settings.monitoring.enabled,
         ),
         infra.on_swarm,

@@ -34,12 +34,16 @@ class Ports:
 
 @dataclass(frozen=True, kw_only=True)
 class DatabaseMember:
-    """The database member on the agent's server."""
+    """The database member on the agent's server.
+
+    balancer_port: the statistics port of the server's load balancer, if `port` is that load balancer's.
+    """
 
     name: str
     cluster: str
     port: int
     health_port: int
+    balancer_port: int | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -168,17 +172,25 @@ def _tls() -> Mapping[str, Any]:
 
 
 def _database(member: DatabaseMember, address: str) -> Mapping[str, Any]:
+    pace = {"interval": CHECK_INTERVAL, "timeout": CHECK_TIMEOUT}
+    synced = {
+        "id": f"{member.name}-synced",
+        "name": "may clients be sent to this member",
+        "http": f"http://127.0.0.1:{member.health_port}/",
+        **pace,
+    }
+    # Not the SQL port, where the writer would log each check as an aborted connection.
+    balancer = {
+        "id": f"{member.name}-load-balancer",
+        "name": "does this server's load balancer run",
+        "tcp": f"127.0.0.1:{member.balancer_port}",
+        **pace,
+    }
     return {
         "id": member.name,
         "name": DATABASE_SERVICE,
         "tags": [member.name, member.cluster],
         "address": address,
         "port": member.port,
-        "check": {
-            "id": f"{member.name}-synced",
-            "name": "may clients be sent to this member",
-            "http": f"http://127.0.0.1:{member.health_port}/",
-            "interval": CHECK_INTERVAL,
-            "timeout": CHECK_TIMEOUT,
-        },
+        **({"checks": [synced, balancer]} if member.balancer_port else {"check": synced}),
     }

@@ -1,5 +1,6 @@
 """Consul in the whole program: what has to be there before what, and what a change touches."""
 
+import base64
 import copy
 import json
 from collections.abc import Mapping
@@ -84,6 +85,18 @@ def test_switched_on_it_changes_of_the_rest_only_what_tells_the_health(
         assert changed == {"endpointSpec"}
         ports = [port["publishedPort"] for port in after["endpointSpec"]["ports"]]
         assert ports == [13306, 9200]
+
+
+def test_the_name_of_the_database_needs_the_servers_load_balancer(three: FakeEngine) -> None:
+    files = [
+        base64.b64decode(found.plain["data"])
+        for found in three.of_type("docker:index/serviceConfig:ServiceConfig")
+    ]
+    (agent,) = (json.loads(text) for text in files if b'"node_name": "db-1"' in text)
+    member, balancer = agent["services"][0]["checks"]
+    assert (member["http"], balancer["tcp"]) == ("http://127.0.0.1:9200/", "127.0.0.1:8404")
+    (working,) = three.of_type(WORKING)
+    assert {found.urn for found in numbered(three, SERVICE, "load-balancer-#")} <= three.before(working)
 
 
 def test_each_server_is_touched_only_after_the_previous_one_is_ready(stacks: Stacks) -> None:
