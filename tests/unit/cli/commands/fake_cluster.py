@@ -116,7 +116,8 @@ class FakeCluster:
             "database": {
                 "clusterName": "galera",
                 "clusterUuid": UUID,
-                "endpoints": each(3306, member="galera"),
+                "writers": "one",
+                "endpoints": [entry | {"memberPort": 13306.0} for entry in each(3306, member="galera")],
             },
             "loadBalancer": {"writer": each(3307), "reader": each(3308), "stats": each(8404)},
             "etcd": {"members": each(2379, name="etcd")},

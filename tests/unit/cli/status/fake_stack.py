@@ -73,7 +73,8 @@ def outputs(**more: Any) -> dict[str, Any]:
             "clusterName": "galera",
             "clusterUuid": UUID,
             "endpoints": [
-                {"member": f"galera-{n}", "host": f"10.0.0.{n}", "port": 3306.0} for n, _ in numbered
+                {"member": f"galera-{n}", "host": f"10.0.0.{n}", "port": 3306.0, "memberPort": 13306.0}
+                for n, _ in numbered
             ],
         },
         **more,

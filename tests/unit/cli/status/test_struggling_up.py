@@ -25,7 +25,10 @@ NO_BALANCER = FakeCluster(stopped=("load-balancer-2",))
     ("clusters", "missing"),
     [
         ([FakeCluster()], []),
-        ([NO_BALANCER], ["clients are not served at 10.141.100.102:3307, 10.141.100.102:3308"]),
+        (
+            [NO_BALANCER],
+            ["clients are not served at 10.141.100.102:3307, 10.141.100.102:3308, 10.141.100.102:3306"],
+        ),
         ([NO_BALANCER, NO_BALANCER, FakeCluster()], []),
         ([FakeCluster(checked={"blockage": BLOCKAGE})], [f"writes do not commit: {CAUSE}"]),
     ],

@@ -102,9 +102,9 @@ def test_one_synced_one_parked_one_silent(servers: dict[str, Any], tmp_path: Pat
     assert lines[0] == "stack dev: 1 of 3 members Synced, 2 servers reachable"
     assert "db-1 101 - 10.0.0.1 tor01 ok Ready, Active -" in lines
     assert "db-3 103 - 10.0.0.3 tor01 unreachable Ready, Active -" in lines
-    assert "galera-1 db-1 Synced Primary 3 - 10.0.0.1:3306" in lines
-    assert "galera-2 db-2 parked - - - 10.0.0.2:3306" in lines
-    assert "galera-3 db-3 unreachable - - - 10.0.0.3:3306" in lines
+    assert "galera-1 db-1 Synced Primary 3 - 10.0.0.1:13306" in lines
+    assert "galera-2 db-2 parked - - - 10.0.0.2:13306" in lines
+    assert "galera-3 db-3 unreachable - - - 10.0.0.3:13306" in lines
     assert "mine 2/2 nginx" in lines
     assert lines[-6:] == [
         "",
