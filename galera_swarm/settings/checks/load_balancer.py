@@ -44,8 +44,9 @@ def public(context: Context) -> Iterator[Problem]:
             text = "has no effect: the servers have no public interface (servers.privateOnly)"
             yield Problem(key=key, value=show(port_name), text=text, severity="warning")
         elif not context.config.host.has_sources(balancer.ports[port_name]):
-            writes = "" if port_name == "reader" and context.config.is_single_writer else "writes and "
-            risk = "is unencrypted" if port_name == "stats" else f"accepts {writes}every account, even root"
+            risk = "is unencrypted" if port_name == "stats" else "accepts writes and every account, even root"
+            if port_name == "reader" and context.config.is_single_writer:
+                risk = "accepts every account, even root, and writes while it falls back to the writer"
             text = (
                 f"opens that port to the whole internet, and it {risk}; list your clients' networks in"
                 " host.publicPorts"

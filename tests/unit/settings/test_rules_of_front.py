@@ -192,6 +192,7 @@ def test_a_public_port_gets_a_warning() -> None:
     (warning,) = problems_of(spoil({**BALANCER, "loadBalancer.public": ["reader"]}))
     assert (warning.severity, warning.key) == ("warning", "loadBalancer.public[0]")
     assert "whole internet" in warning.text
+    assert "writes while it falls back to the writer" in warning.text
 
 
 @pytest.mark.parametrize(
