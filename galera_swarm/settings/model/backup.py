@@ -111,8 +111,8 @@ class Backup(Service):
     """Image of restic's REST server, which serves a `directory`."""
 
     agent_image: str = "python:3.13-slim"
-    """Python image of the backup and replication agents and, also without backups, of `cluster-checks`: any
-    with `python3` 3.11 or newer, bash and `ldd`."""
+    """Python image of the backup and replication agents and, also without backups, of `cluster-checks` and
+    the members' supervisor: any with `python3` 3.11 or newer, bash and `ldd`."""
 
     memory_mb: Annotated[int, Field(ge=256, le=524288)] = 512
     """Memory limit in MB of each backup agent and restore test. More makes replaying a large database faster.

@@ -156,7 +156,7 @@ def test_an_installer_has_only_the_documented_differences(
 def test_with_consecutive_ids_writes_on_two_members_can_lose_a_row(
     lasting: Members, control: str, statement: str, names: set[str]
 ) -> None:
-    """This is why `wsrep_auto_increment_control` stays on by default. Neither client gets an error."""
+    """This is why `wsrep_auto_increment_control` stays on with `writers: all`. No client gets an error."""
     lasting.sql(1, "CREATE OR REPLACE DATABASE ids")
     lasting.sql(1, "CREATE TABLE ids.roles (id SERIAL PRIMARY KEY, name TEXT)")
     waiting = "SELECT 1 FROM information_schema.processlist WHERE state = 'User lock'"
