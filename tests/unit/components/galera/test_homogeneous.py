@@ -97,7 +97,7 @@ class TestOneService:
     def test_ephemeral_members_have_no_volume(self, stacks: Stacks) -> None:
         engine = stacks.deployed({**EQUAL, "database.storage": "ephemeral"})
         mounts = engine[SERVICE, "galera"].plain["taskSpec"]["containerSpec"]["mounts"]
-        assert [mount["source"] for mount in mounts] == ["galera-tls"], "no data"
+        assert [mount["source"] for mount in mounts] == ["galera-swarm-python", "galera-tls"], "no data"
         members = engine[BOOTSTRAP, "galera-birth"].plain["ssh_of_members"]
         assert [(member["volume"], member["service"]) for member in members] == [("", "galera")] * 3
 
@@ -168,7 +168,11 @@ class TestGroups:
         service = engine[SERVICE, "galera-scale"]
         assert service.plain["endpointSpec"]["ports"][0]["publishedPort"] == 13307
         mounts = service.plain["taskSpec"]["containerSpec"]["mounts"]
-        assert [mount["source"] for mount in mounts] == ["galera-scale-data", "galera-tls"]
+        assert [mount["source"] for mount in mounts] == [
+            "galera-scale-data",
+            "galera-swarm-python",
+            "galera-tls",
+        ]
         assert environment(engine, "galera-scale")["GALERA_CLUSTER_NAME"] == "galera"
         assert engine[SYNCED, "galera-db-2-synced"].urn in engine.before(service)
         members = engine[GUARD, "topology"].plain["members"]

@@ -37,7 +37,8 @@ def test_a_stack_without_it_has_nothing_of_it(stacks: Stacks) -> None:
     assert not engine.of_type(CERTIFICATE)
     assert not engine.of_type(FILES)
     assert "GALERA_TLS_CLIENTS" not in container(engine, "galera-1")["env"]
-    assert len(container(engine, "galera-1")["mounts"]) == 1
+    mounts = container(engine, "galera-1")["mounts"]
+    assert [mount["source"] for mount in mounts] == ["galera-data", "galera-swarm-python"]
     assert "authority" not in engine.outputs["database"]
 
 
