@@ -32,13 +32,15 @@ def outputs(stack: Stack) -> dict[str, Any]:
     return stack.outputs()
 
 
-def test_the_writes_go_to_one_member_and_the_reads_to_all(stack: Stack, outputs: dict[str, Any]) -> None:
+def test_the_writes_go_to_one_member_and_the_reads_to_the_others(
+    stack: Stack, outputs: dict[str, Any]
+) -> None:
     await_condition("one writer", lambda: len(writers(outputs)) == 1, timeout=60)
     names = {member.name for member in Cluster.of(outputs).members}
     asked = [
         ask(balancer_ports(outputs, "reader")[0], outputs["databaseRootPassword"], _WHO) for _ in range(9)
     ]
-    assert {str(rows[0][0]) for rows in asked} == names
+    assert {str(rows[0][0]) for rows in asked} == names - writers(outputs)
     assert stack.changes() == {}
 
 
