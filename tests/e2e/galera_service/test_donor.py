@@ -218,7 +218,7 @@ def test_a_joiner_backs_off_after_three_failures(slow: Members) -> None:
     eventually("an SST", lambda: "Waiting for SST streaming" in slow.log(3))
     slow.inside(3, "kill $(pidof mbstream)")
     slow.parked(3, "failed 3 times", "[v1 sst-backoff]")
-    metrics = slow.inside(3, "echo GET /metrics | /opt/galera-swarm/lb-health")
+    metrics = slow.inside(3, r"printf 'GET /metrics HTTP/1.1\r\n\r\n' | socat -t30 - TCP4:127.0.0.1:9200")
     assert 'galera_swarm_sst_failures{instance="galera-3"} 3' in metrics
     slow.synced(1, 2, 3, seconds=300)
     eventually("the count is reset", lambda: "sst-failures" not in slow.inside(3, f"ls {NOTES}"))
