@@ -13,6 +13,7 @@ from bench.promised_times import check_rto
 from bench.stage import Stage
 from components.galera.timeouts import galera_environment
 from galera_swarm.settings.model.database import Database
+from galera_swarm.settings.writers import WRITERS_VARIABLE
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.balancers import IMAGE as BALANCER
 from tests.e2e.galera_service.balancers import Balancers
@@ -62,7 +63,8 @@ class Site:
 @contextmanager
 def _site(detection: str | None = None) -> Iterator[Site]:
     database = Database.model_validate({"failureDetection": detection} if detection else {})
-    settings = [f"{name}={value}" for name, value in galera_environment(database, wan=False).items()]
+    environment = galera_environment(database, wan=False) | {WRITERS_VARIABLE: "one"}
+    settings = [f"{name}={value}" for name, value in environment.items()]
     build_image(IMAGE)
     with ExitStack() as stack:
         scratch = Path(stack.enter_context(tempfile.TemporaryDirectory()))
