@@ -31,7 +31,7 @@ _FOLDERS = ("bootstrap", "election", "events", "peers", "server", "supervision",
 _SUPERVISOR = (
     "supervisor/*.py",
     "supervisor/*.sql",
-    *(f"agent_common/{name}.py" for name in ("login", "session", "waiting")),
+    *(f"agent_common/{name}.py" for name in ("login", "orders", "session", "waiting")),
 )
 #: The script that validates a configuration. It is not shipped to members, so even a change of its code
 #: restarts none.

@@ -23,6 +23,7 @@ from galera_swarm.services.supervisor.balancers import Balancers
 from galera_swarm.services.supervisor.drain import Drains
 from galera_swarm.services.supervisor.log import ErrorLog
 from galera_swarm.services.supervisor.metrics import metrics
+from galera_swarm.services.supervisor.repair import Repair
 from galera_swarm.services.supervisor.role import SOON, WriterRole
 from galera_swarm.services.supervisor.routes import Routes
 from galera_swarm.services.supervisor.rules import Policy, Question
@@ -71,6 +72,8 @@ async def supervise(
     _repeat(
         "trust the load balancers", ProxyTrust(files, balancers, partial(connect, seconds=4)).update, 0.25
     )
+    if policy.is_enforced:
+        _repeat("follow a repair", Repair(files, connect(seconds=5), drains.close_readers).follow_orders, 1)
     headers = {"Member": files.name, "Segment": environment.get("GALERA_SEGMENT", "")}
     async with await health_port.listen(
         routes.answer, {name: text for name, text in headers.items() if text}

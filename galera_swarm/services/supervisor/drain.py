@@ -98,9 +98,13 @@ class Drains:
         if any(asyncio.run(ask((address, ANY))) == 200 for address in member.view.others):
             say("Draining client connections before a backup")
             self.files.set_drain(Drain.READERS)
-            if not wait_for(self.balancers.are_paused, 10):
-                say(_LATE_CHECK)
-            self.close(_NOT_AGENTS)
+            self.close_readers()
+
+    def close_readers(self) -> None:
+        """Close the clients' sessions, once the load balancers have been told to send no new ones."""
+        if not wait_for(self.balancers.are_paused, 10):
+            say(_LATE_CHECK)
+        self.close(_NOT_AGENTS)
 
 
 def _has_long_transaction(session: Session) -> bool:

@@ -29,6 +29,8 @@ def health_answer(path: str, member: Member, *, is_writer: bool, is_cut: bool) -
         return member.stall_status, f"does not apply transactions ({member.stall_cause})"
     if member.drain is Drain.ALL or (member.drain is Drain.READERS and not for_writes):
         return 404, "draining"
+    if member.is_different and not (for_writes and is_writer):
+        return 404, "differs from the writer"
     if member.health is Health.BEHIND:
         return 404, member.reason
     if for_writes and (not is_writer or member.has_lost_quorum):

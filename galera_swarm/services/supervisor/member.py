@@ -47,6 +47,7 @@ class Member:
     has_lost_quorum: that happened while this member had reserved the writer role, and may be over by now.
     stall_status: the best HTTP status that the member may answer while it applies no transactions.
     is_locked: a client's lock has stalled this member while it was the writer.
+    is_different: DDL has left it different from the member that answered the client.
     """
 
     phase: str = "primary"
@@ -59,6 +60,7 @@ class Member:
     stall_cause: str = ""
     is_locked: bool = False
     drain: Drain = Drain.NONE
+    is_different: bool = False
 
 
 def refine_phase(phase: str, status: str, *, was_primary: bool) -> str:

@@ -72,7 +72,7 @@ def questions(stage: Stage, member: Member) -> list[Question]:
     if not _can_serve(stage, member):
         return []
     view, is_contending = member.view, stage in (Stage.CANDIDATE, Stage.RESERVED)
-    healths = view.others if member.drain and stage is not Stage.WRITER else view.older
+    healths = view.others if _is_last_resort(stage, member) else view.older
     reservations = view.others if is_contending else view.younger if member.stall_status != 200 else ()
     return [*((address, ANY) for address in healths), *((address, RESERVATION) for address in reservations)]
 
@@ -91,16 +91,21 @@ def choose_step(stage: Stage, member: Member, answers: Mapping[Question, Answer]
         return Step.YIELD
     if any(_may_serve(answer, stage, policy) for answer in asked(older, ANY)):  # Rule 2.
         return Step.YIELD
-    if stage is Stage.WRITER:  # Rule 3.
-        return Step.REMAIN
-    if member.drain and any(answer.status in SERVING for answer in asked(younger, ANY)):  # Rule 4.
+    if _is_last_resort(stage, member) and any(a.status in SERVING for a in asked(younger, ANY)):  # Rule 3.
         return Step.YIELD
+    if stage is Stage.WRITER:  # Rule 4.
+        return Step.REMAIN
     if stage is Stage.FOLLOWER or any(_may_have_reserved(a, policy) for a in asked(older, RESERVATION)):
         return Step.STAND  # Rule 5.
     if stage is Stage.CANDIDATE:
         return Step.RESERVE
     is_taken = any(_may_have_reserved(answer, policy) for answer in asked(younger, RESERVATION))
     return Step.WAIT if is_taken else Step.CLAIM  # Rule 6.
+
+
+def _is_last_resort(stage: Stage, member: Member) -> bool:
+    """A writer that drains stays until its handover. One that differs gives way to the right data."""
+    return member.is_different or (bool(member.drain) and stage is not Stage.WRITER)
 
 
 def _can_serve(stage: Stage, member: Member) -> bool:

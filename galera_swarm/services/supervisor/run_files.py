@@ -1,6 +1,7 @@
 """The files that the supervisor shares with the member's scripts (docs/internals/member-files.md)."""
 
 import os
+import threading
 from pathlib import Path
 
 from galera_swarm.services.supervisor.member import Drain, Health, Member, parse_view, refine_phase
@@ -13,6 +14,8 @@ LOST_QUORUM = "lost-quorum"
 STOP_REQUEST = "drain-request"
 #: This exists until the member has been opened after a time as a standby.
 WAS_STANDBY = "was-standby"
+#: This exists while the member waits for its repair.
+DIFFERS = "differs"
 _DRAINING = "draining"
 
 
@@ -53,9 +56,20 @@ class RunFiles:
         if drain is Drain.NONE:
             self.flag(_DRAINING, is_set=False)
         else:
-            draft = self.run_dir / f"{_DRAINING}.{drain}"
-            draft.write_text(f"{drain}\n")
-            draft.replace(self.run_dir / _DRAINING)
+            self._write(_DRAINING, drain)
+
+    def request_resync(self, donor: str) -> None:
+        """Ask the scripts for a restart with an SST (supervision/consistency)."""
+        self._write("resync-request", donor)
+
+    def _write(self, name: str, line: str) -> None:
+        draft = self.run_dir / f"{name}.{threading.get_ident()}"
+        draft.write_text(f"{line}\n")
+        draft.replace(self.run_dir / name)
+
+    def sees(self, member: str) -> bool:
+        """Return whether a member of that name is in the view."""
+        return f"/{member}/" in self.read("view_now")
 
     def observe(self) -> Member:
         was_primary = self.has("was_primary")
@@ -73,6 +87,7 @@ class RunFiles:
             stall_cause=stall_cause,
             is_locked=bool(self.read("locked")),
             drain=Drain(self.read(_DRAINING)),
+            is_different=self.has(DIFFERS),
         )
 
     def _last_poll(self) -> tuple[Health, str]:

@@ -44,6 +44,7 @@ watch_server() {
         ((!nonprimary_since || SECONDS - nonprimary_since < no_quorum_delay)) || check_lost_quorum "$((SECONDS - nonprimary_since))"
         [[ $current_phase != joining ]] || { check_aborted_transfer && check_join_abandoned; }
         [[ $current_phase == primary || $current_phase == stopping ]] || check_left_cluster
+        [[ ! -e $run_dir/resync-request ]] || { "$program_dir/consistency" repair & }
         ((tick % 3)) || check_split_brain "$current_phase"
         ((tick % 3)) || check_stuck_donor
         ((tick % 5)) || [[ $current_phase != joining ]] || check_state_exchange

@@ -234,7 +234,13 @@ class History:
         self.time.after(seconds, partial(target.node.write, **{name: getattr(Member(), name)}))
 
 
-_DECLINES = (("health", Health.NO), ("stall_status", 404), ("drain", Drain.ALL), ("drain", Drain.READERS))
+_DECLINES = (
+    ("health", Health.NO),
+    ("stall_status", 404),
+    ("drain", Drain.ALL),
+    ("drain", Drain.READERS),
+    ("is_different", True),
+)
 _FAULTS = (
     *(History.crash_server, History.kill_supervisor, History.crash_container, History.freeze_supervisor),
     *(History.freeze_server, History.cut_off, History.block_health_port, History.partition),
