@@ -46,7 +46,7 @@ login = daemon.Login(name=sys.argv[1], password=open("/run/secrets/galera_root_p
 sampler, checks, compared = daemon.Sampler(login), comparer.Comparer(login), 0
 while not checks.rows.time:
     samples = sampler.sample()
-    checks._seen = {name: (one.address, one.ddl) for name, one in samples.items()}  # ignores its own DDL
+    checks._seen = samples  # ignores its own DDL
     checks.turn(samples)
     assert len(samples) == 2 and checks.failures < 9, checks.failure or sampler.failure
     assert not checks.rows.differences and not checks.rows.skipped, checks.rows

@@ -196,6 +196,12 @@ MODULES = (
     ),
     Module("galera_service/votes", 3, 38, _members("supervision/voted_out", "election/state")),
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
+    Module(
+        "galera_service/repair",
+        4,
+        39,
+        f"services/checks/ services/agent_common/orders.py {_supervisor('repair')}",
+    ),
     Module("galera_service/refused", 2, 33, "settings/grants.py tests/e2e/galera_service/forbidden.py"),
     Module(
         "galera_service/balancer_stop",

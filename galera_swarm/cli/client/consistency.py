@@ -14,10 +14,14 @@ KEPT_IN = "/var/lib/mysql/.galera-swarm/voted-out"
 
 @dataclass(frozen=True, kw_only=True)
 class Difference:
-    """A schema object or account, and the members on which it differs from the majority."""
+    """A schema object or account, and the members on which it differs.
+
+    repair: how that stands if the right version is known. Otherwise the members are the minority.
+    """
 
     object: str
     members: tuple[str, ...]
+    repair: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -9,9 +9,9 @@ from dataclasses import asdict, replace
 from typing import Any
 
 from galera_swarm.cli.client.consistency import Difference, Findings
-from galera_swarm.cli.status.consistency import iso_time, utc_time
+from galera_swarm.cli.status.consistency import PRIVILEGED, iso_time, utc_time
 from galera_swarm.services.agent_common.masking import printable
-from galera_swarm.services.checks.checks_agent.report import FILE, Blockage, Report, parse_report
+from galera_swarm.services.checks.checks_agent.report import FILE, Blockage, Repaired, Report, parse_report
 from galera_swarm.workstation.terminal.device import Text
 from providers.containers import require_container
 from providers.ssh import Session
@@ -58,7 +58,10 @@ def findings(report: Report) -> Findings:
     return Findings(
         compared_at=int(report.schemas.time) or None,
         compared=tuple(report.schemas.members),
-        differences=tuple(Difference(object=name, members=tuple(odd)) for name, odd in differences.items()),
+        differences=tuple(
+            Difference(object=name, members=tuple(odd), repair=report.repairs.get(name, ""))
+            for name, odd in differences.items()
+        ),
         failure=report.failure,
     )
 
@@ -93,7 +96,9 @@ def shortage(report: Report | None) -> str:
 def paragraphs(report: Report) -> Iterator[Text]:
     """Yield the last comparison of rows, then what needs the operator."""
     rows = report.rows
-    if rows.time and not rows.differences:
+    if rows.time and rows.is_outdated and not rows.differences:
+        yield Text("Rows have not been compared since the last DDL.")
+    elif rows.time and not rows.differences:
         end = f", but {len(rows.skipped)} tables could not be read:" if rows.skipped else "."
         yield Text(f"Rows of {', '.join(rows.members)} were equal at {utc_time(rows.time)}{end}")
     elif report.size > 1 and not rows.differences:
@@ -102,6 +107,7 @@ def paragraphs(report: Report) -> Iterator[Text]:
         yield Text(printable(f"  Not compared: {name} ({why})"), style="yellow")
     if len(rows.skipped) > _SHOWN:
         yield Text(f"  and {len(rows.skipped) - _SHOWN} more, which `galera-swarm status --json` lists")
+    yield from _repaired(report.repaired)
     runbook = "docs/runbooks/cluster.md#the-cluster-is-not-checked"
     for what in report.overdue:
         yield Text(f"\nThe comparison of {what} is overdue: {_OVERDUE[what]}. See {runbook}", style="yellow")
@@ -132,6 +138,25 @@ def paragraphs(report: Report) -> Iterator[Text]:
         yield Text("\n".join(["", *map(printable, lines)]), style="red")
 
 
+def _repaired(entries: Sequence[Repaired]) -> Iterator[Text]:
+    """Yield the latest repairs, and before them all of objects that carry privileges."""
+    privileged = [entry for entry in entries if any(name.startswith(PRIVILEGED) for name in entry.objects)]
+    for entry in [*privileged, *(entry for entry in entries[::-1] if entry not in privileged)][:_SHOWN]:
+        objects = sorted(entry.objects, key=lambda name: not name.startswith(PRIVILEGED))
+        more = f" and {len(objects) - 1} more" if len(objects) > 1 else ""
+        kept = f" Old rows: {entry.kept}" if entry.kept else ""
+        line = (
+            f"{entry.member} was repaired from {entry.source} at {utc_time(entry.time)}: {objects[0]}{more}."
+        )
+        yield Text(printable(line + kept), style="yellow" if entry in privileged else "")
+    if privileged:
+        yield Text(
+            "  Until then, an account may have had more privileges there.\n"
+            "  See docs/runbooks/cluster.md#an-account-may-have-gained-privileges",
+            style="yellow",
+        )
+
+
 def checks_json(report: Report | None) -> dict[str, Any] | None:
     """Return the key `checks` of `status --json`."""
     if report is None:
@@ -139,7 +164,17 @@ def checks_json(report: Report | None) -> dict[str, Any] | None:
     return {
         "problem": report.blind or None,
         "writesBlocked": report.blockage and asdict(report.blockage),
-        "rowsEqual": iso_time(report.rows.whole),
+        "rowsEqual": None if report.rows.is_outdated else iso_time(report.rows.whole),
+        "repaired": [
+            {
+                "time": iso_time(entry.time),
+                "member": entry.member,
+                "source": entry.source,
+                "objects": entry.objects,
+                "oldRows": entry.kept or None,
+            }
+            for entry in report.repaired
+        ],
         "rowsNotCompared": report.rows.skipped,
         "overdue": report.overdue,
         "roles": report.roles,

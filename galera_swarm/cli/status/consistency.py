@@ -14,13 +14,13 @@ from galera_swarm.workstation.terminal.device import Text
 
 _SHOWN = 10
 #: The kinds of object that carry privileges, and that a refused statement can leave on the other members.
-_PRIVILEGED = ("view ", "trigger ", "event ", "account ")
+PRIVILEGED = ("view ", "trigger ", "event ", "account ")
 
 
 def suspects(found: Mapping[str, Findings]) -> list[str]:
     """Return the differing objects through which an account may have gained privileges."""
     differing = [difference.object for findings in found.values() for difference in findings.differences]
-    return [name for name in differing if name.startswith(_PRIVILEGED)]
+    return [name for name in differing if name.startswith(PRIVILEGED)]
 
 
 def problems(found: Mapping[str, Findings]) -> list[str]:
@@ -70,11 +70,13 @@ def _security(names: list[str], stack: str) -> Iterator[str]:
 def _differences(findings: Findings, stack: str) -> Iterator[str]:
     yield f"\nThe members differ (compared at {utc_time(findings.compared_at or 0)}):"
     for difference in findings.differences[:_SHOWN]:
-        yield f"  {printable(difference.object)}: on {', '.join(difference.members)}"
+        repair = f" ({difference.repair})" if difference.repair else ""
+        yield f"  {printable(difference.object)}: on {', '.join(difference.members)}{repair}"
     if len(findings.differences) > _SHOWN:
         more = len(findings.differences) - _SHOWN
         yield f"  and {more} more; to list them: galera-swarm status --json --stack {stack}"
-    yield "  These members are the minority, which may alone have the right data."
+    if not all(difference.repair for difference in findings.differences):
+        yield "  These members are the minority, which may alone have the right data."
     yield f"  For details and the repair: galera-swarm check-consistency --stack {stack}"
 
 
@@ -104,7 +106,11 @@ def consistency_json(found: Mapping[str, Findings]) -> dict[str, Any]:
         "compared": iso_time(latest),
         "problem": next((findings.failure for findings in found.values() if findings.failure), None),
         "differences": [
-            {"object": difference.object, "members": list(difference.members)}
+            {
+                "object": difference.object,
+                "members": list(difference.members),
+                "repair": difference.repair or None,
+            }
             for findings in found.values()
             for difference in findings.differences
         ],

@@ -9,9 +9,10 @@ from itertools import product
 import pymysql
 import pytest
 
+from galera_swarm.services.agent_common.orders import CHECKS_TABLE
 from galera_swarm.services.checks.checks_agent.report import Blockage, UsedUp
 from galera_swarm.services.checks.checks_agent.rows import Job, _next_range
-from galera_swarm.services.checks.checks_agent.sql import TABLE, rows
+from galera_swarm.services.checks.checks_agent.sql import rows
 from galera_swarm.services.checks.checks_agent.writes import BLOCKED_SECONDS
 from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
@@ -166,7 +167,9 @@ def test_the_views_and_routines_that_are_reported_for_their_definer_are_those_th
 def start_pass(checks: Checks) -> None:
     """Start the next pass as if it were due."""
     docker("stop", checks.name)
-    checks.members.sql(1, f"UPDATE {TABLE} SET value = JSON_SET(value, '$.due', 0) WHERE name = 'rows'")
+    checks.members.sql(
+        1, f"UPDATE {CHECKS_TABLE} SET value = JSON_SET(value, '$.due', 0) WHERE name = 'rows'"
+    )
     checks.start()
 
 

@@ -64,12 +64,14 @@ class Table:
     """A table whose rows can be compared. query: selects their count and checksum.
 
     has_snapshot: its rows can be read as of a position. is_replicated: Galera replicates its rows.
+    has_history: it is system-versioned.
     """
 
     name: str
     query: str
     columns: Sequence["Column"] = ()
     has_snapshot: bool
+    has_history: bool = False
     is_replicated: bool
 
 
@@ -111,10 +113,15 @@ def replicated_tables(connection: Connection) -> list[str]:
     return sorted(f"{identifier(db)}.{identifier(table)}" for db, table, *_, is_so in listed if is_so)
 
 
+def name_literals(name: str) -> list[str]:
+    """Return the database and the table of a quoted name, as SQL strings."""
+    return [literal(part.replace("``", "`")) for part in re.findall("`((?:[^`]|``)+)`", name)]
+
+
 def tables(connection: Connection, only: str = "") -> dict[str, Table]:
     """Return every table and sequence, or only one, by its quoted name."""
-    parts = [literal(part.replace("``", "`")) for part in re.findall("`((?:[^`]|``)+)`", only)]
-    condition = "table_schema = {} AND table_name = {}".format(*parts) if only else _USER_DATABASES
+    named = "table_schema = {} AND table_name = {}"
+    condition = named.format(*name_literals(only)) if only else _USER_DATABASES
     listed = _despite_ddl(connection, f"{_TABLES} AND {condition}")
     columns: dict[tuple[str, str], list[Column]] = defaultdict(list)
     for database, table, *column in _despite_ddl(
@@ -131,6 +138,7 @@ def tables(connection: Connection, only: str = "") -> dict[str, Table]:
             query=checksum_query(name, kind, columns[database, table]),
             columns=columns[database, table],
             has_snapshot=engine == "InnoDB" and kind != "SEQUENCE",
+            has_history=kind == "SYSTEM VERSIONED",
             is_replicated=bool(is_replicated),
         )
     return found

@@ -4,30 +4,38 @@ The members' schemas and rows are compared with each other. A turn does what is 
 `starts` shows how many agents in a row have died in their first turn, as for lack of memory.
 """
 
+import math
 import os
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack, closing, suppress
+from dataclasses import replace
+from functools import partial
 
 from pymysql import MySQLError
 
 from . import checksums
 from .barrier import BarrierError, Sessions, open_snapshots
-from .report import REPORTED_FAILURES, BrokenDefiner, Compared
+from .origin import Origins, only_writer
+from .repairer import Repairer
+from .report import REPORTED_FAILURES, ROWS_OF, BrokenDefiner, Compared, Repaired
 from .rows import RowCheck
 from .samples import Sample
-from .schemas import SchemaCheck
-from .sql import Connection, Login, load, rows, store
+from .schemas import SchemaCheck, has
+from .sql import Connection, Login, load, store
+from .verdict import CONFIRMATIONS
 
 #: After comparing schemas, or rows, the agent rests from that for this many times as long as it took.
 #: Tests set a lower factor.
 REST_FACTOR = int(os.environ.get("CHECKS_REST_FACTOR", "40"))
+#: After DDL, the agent may owe this many seconds of that rest, so that it finds a difference at once.
+_CREDIT_SECONDS = 240
 #: Without DDL, schemas are compared this often, in seconds. Accounts can also change by plain writes.
 _SCHEMA_SECONDS = 120
 _READ_SECONDS = 2.0
 _MIXED = "the members run different releases"
 _DIED = "cluster-checks restarted before it had finished; see `galera-swarm logs cluster-checks`"
-_LEAST_REST_SECONDS = 5.0
+_TURN_SECONDS, _LEAST_REST_SECONDS = 0.5, 5.0
 #: The timeout for one query. A table without a primary key is read in one statement.
 _ANSWER_SECONDS = 6 * 3600
 
@@ -40,16 +48,22 @@ class Comparer:
 
     def __init__(self, login: Login) -> None:
         self._login = login
-        self._schemas = SchemaCheck()
+        self._schemas, self._origins = SchemaCheck(), Origins()
         self._rows: RowCheck | None = None
+        self._repairer: Repairer | None = None
         self._stored: str | None = None
-        self._seen: dict[str, tuple[str, int]] = {}
-        """Each member's address and count of DDL statements at the last turn."""
+        self._seen: Mapping[str, Sample] = {}
+        """The samples at the last comparison of schemas, with the agent's own DDL since."""
+        self._marked = -math.inf
+        """When the agent last sent DDL, which earlier samples lack."""
         self._schemas_due = self._schemas_rested = self._rows_rested = self._recheck_due = 0.0
+        self._backed_off = self._rows_backed_off = 0.0
         self._has_work = self._is_mixed = False
         self._starts: int | None = None
         self.has_died = False
         self.schemas = self.rows = Compared()
+        self.repairs: dict[str, str] = {}
+        self.repaired: list[Repaired] = []
         self._error, self.failures = "", 0
 
     @property
@@ -67,8 +81,15 @@ class Comparer:
         """Return the broken definers that the last comparison of schemas found."""
         return self._schemas.broken_definers
 
-    def resume(self, samples: Mapping[str, Sample]) -> None:
-        """Load, before the first turn, how many agents in a row have died, and back off accordingly."""
+    def has_unseen_ddl(self, samples: Mapping[str, Sample]) -> bool:
+        """Return whether DDL has run since the last comparison of schemas."""
+        seen = self._seen
+        pairs = ((seen.get(name, sample), sample) for name, sample in samples.items())
+        return not seen or any(new.at > self._marked and new.ddl != old.ddl for old, new in pairs)
+
+    def watch(self, samples: Mapping[str, Sample]) -> None:
+        """Take every sample. Before the first turn, back off by how many agents in a row have died."""
+        self._origins.watch(samples)
         if self._starts is not None or len(samples) < 2:
             return
         address = next(iter(samples.values())).address
@@ -76,7 +97,7 @@ class Comparer:
             self._starts = starts = int(load(session, "starts") or 0)
             if starts >= REPORTED_FAILURES:
                 self._error, self.failures, self.has_died = _DIED, starts, True
-                self._schemas_rested = time.monotonic() + min(10 * (2**starts - 2), 1200)
+                self._backed_off = time.monotonic() + min(10 * (2**starts - 2), 1200)
 
     def fail(self, error: str, *, is_expected: bool = False) -> float:
         """Counts a failed turn, and returns the seconds until the next."""
@@ -86,21 +107,21 @@ class Comparer:
 
     def turn(self, samples: Mapping[str, Sample]) -> float:
         """Does what is due. Returns the seconds until the next turn."""
-        seen, now = {name: (sample.address, sample.ddl) for name, sample in samples.items()}, time.monotonic()
-        # Rows are read by the list of tables that the comparison of schemas makes.
-        with_schemas = seen != self._seen or now >= self._schemas_due
-        is_due = now >= self._schemas_rested if with_schemas else self._has_work and now >= self._rows_rested
-        if not self._can_compare(samples) or not is_due:
-            return 1.0
+        if self._repairer and samples:
+            self._repairer.watch(samples)
         try:
             with ExitStack() as sessions:
-                markers = self._compare(sessions, samples, with_schemas)
+                if not self._can_compare(samples) or not self._work(sessions, samples):
+                    if self._repairer and self._repairer.is_changed and samples:
+                        self._repairer.save(self._connect(samples, _first(samples), sessions))
+                    return _TURN_SECONDS
         except (MySQLError, BarrierError) as exc:
             # On a busy cluster, one of several attempts to open the snapshots is too slow.
             return self.fail(str(exc.args[-1]), is_expected=True)
-        self._seen = {name: (address, ddl + markers) for name, (address, ddl) in seen.items()}
+        finally:
+            self._publish()
         self._error, self.failures, self.has_died = "", 0, False
-        return _LEAST_REST_SECONDS
+        return _TURN_SECONDS
 
     def _can_compare(self, samples: Mapping[str, Sample]) -> bool:
         """Return False during an SST or a backup, and with mixed releases, whose definitions differ."""
@@ -109,55 +130,161 @@ class Comparer:
         are_synced = all(sample.is_synced and sample.cluster_size == len(members) for sample in members)
         return len(members) > 1 and are_synced and not self._is_mixed
 
-    def _compare(self, sessions: ExitStack, samples: Mapping[str, Sample], with_schemas: bool) -> int:
-        """Runs one comparison, and returns the number of DDL statements that it sent itself."""
-
-        def connect(name: str) -> Connection:
-            connection = self._login.connect(samples[name].address, _ANSWER_SECONDS)
-            sessions.callback(_close, connection)
-            rows(connection, checksums.SESSION)
-            return connection
-
-        first = connect(next(iter(samples)))
-        if self._rows is None:
-            self._stored = load(first, "rows")
-            self._rows, self._starts = RowCheck(self._stored), (self._starts or 0) + 1
-            store(first, "starts", str(self._starts))
-        touched = self._compare_schemas({name: connect(name) for name in samples}) if with_schemas else []
-        if time.monotonic() >= self._recheck_due:
-            self._rows.recheck_differences()
-            self._recheck_due = time.monotonic() + _SCHEMA_SECONDS / 2
-        self._has_work = self._rows.plan(self._schemas.tables, samples, touched)
-        self.rows = self._rows.result
-        if reads := self._has_work and time.monotonic() >= self._rows_rested:
+    def _work(self, sessions: ExitStack, samples: Mapping[str, Sample]) -> bool:
+        """Compare, and repair. Returns False if nothing is due."""
+        now, stale = time.monotonic(), self._repairer.stale if self._repairer else set()
+        is_urgent = self.has_unseen_ddl(samples) or _layout(samples) != _layout(self._seen)
+        is_urgent |= any(not name.startswith(ROWS_OF) for name in stale)
+        # Rows are read by the list of tables that the comparison of schemas makes.
+        if with_schemas := is_urgent or now >= self._schemas_due:
+            is_due = now >= self._schemas_rested - _CREDIT_SECONDS * is_urgent
+        else:
+            if stale:
+                self._plan(samples, ())
+            is_due = self._may_read() or bool(self._repairer and self._repairer.has_work)
+        if not is_due or now < self._backed_off:
+            return False
+        connect = partial(self._connect, samples, sessions=sessions)
+        first = connect(_first(samples))
+        rows, repairer = self._load(first, samples)
+        if with_schemas:
+            self._compare_schemas({name: connect(name) for name in samples}, samples, rows, repairer)
+        if self._may_read():
             members = {
                 name: Sessions(reader=connect(name), holder=connect(name), control=connect(name))
                 for name in samples
             }
-            open_snapshots(members, first)
-            begun, readers = time.monotonic(), {name: member.reader for name, member in members.items()}
-            self._rows.read(readers, _READ_SECONDS)
-            back_off = _LEAST_REST_SECONDS * (self._rows.failures - 1)
-            self._rows_rested = time.monotonic() + max(REST_FACTOR * (time.monotonic() - begun), back_off)
-            self._has_work, self.rows = self._rows.plan(self._schemas.tables, samples, ()), self._rows.result
-        if (progress := self._rows.as_json()) != self._stored:
+            self._compare_rows(members, first, rows, repairer)
+            self._plan(samples, ())
+        if (progress := rows.as_json()) != self._stored:
             store(first, "rows", progress)
             self._stored = progress
         if self._starts:
             store(first, "starts", "0")
             self._starts = 0
-        return int(reads)
+        sessions.close()  # A snapshot that stays open would make InnoDB keep the old rows of a long copy.
+        self._repair(samples, repairer)
+        return True
 
-    def _compare_schemas(self, members: Mapping[str, Connection]) -> list[str]:
-        begun, self._schemas.waited = time.monotonic(), 0
+    def _connect(self, samples: Mapping[str, Sample], name: str, sessions: ExitStack) -> Connection:
+        connection = self._login.connect(samples[name].address, _ANSWER_SECONDS)
+        sessions.callback(_close, connection)
+        connection.cursor().execute(checksums.SESSION)
+        return connection
+
+    def _load(self, session: Connection, samples: Mapping[str, Sample]) -> tuple[RowCheck, Repairer]:
+        if self._rows is None:
+            self._stored = load(session, "rows")
+            self._rows, self._starts = RowCheck(self._stored), (self._starts or 0) + 1
+            store(session, "starts", str(self._starts))
+        cluster = samples[_first(samples)].cluster
+        if self._repairer is None or self._repairer.cluster != cluster:
+            self._repairer = Repairer(session, cluster)
+            self._repairer.watch(samples)
+        return self._rows, self._repairer
+
+    def _compare_schemas(
+        self,
+        members: Mapping[str, Connection],
+        samples: Mapping[str, Sample],
+        rows: RowCheck,
+        repairer: Repairer,
+    ) -> None:
+        schemas, known, count = self._schemas, self._schemas.groups, self._origins.count(samples, members)
+        begun, schemas.waited = time.monotonic(), 0
         try:
-            touched = self._schemas.compare(members)
+            touched = schemas.compare(members)
         finally:
-            work = min(time.monotonic() - begun - self._schemas.waited, _most_work(self._schemas.objects))
-            self._schemas_rested = time.monotonic() + REST_FACTOR * work
-        self.schemas = self._schemas.result
-        self._schemas_due = max(time.monotonic() + _SCHEMA_SECONDS, self._schemas_rested)
-        return touched
+            now = time.monotonic()
+            rest = REST_FACTOR * min(now - begun - schemas.waited, _most_work(schemas.objects))
+            self._schemas_rested = max(now, self._schemas_rested) + rest
+        self._schemas_due = max(now + _SCHEMA_SECONDS, self._schemas_rested)
+        origin = self._origins.since_last(count, samples, members)
+        differing, writer = rows.result.differences, only_writer(samples)
+        # A member that returns has run the DDL that it missed. The writer has served its result meanwhile.
+        origins = dict.fromkeys(touched, origin) | dict.fromkeys(
+            schemas.missed, writer * (writer in self._seen)
+        )
+        self._origins.tables |= {
+            name: who for name, who in origins.items() if ROWS_OF + name not in differing
+        }
+        defined = [name for name in repairer.findings if not name.startswith(ROWS_OF)]
+        for name, groups in ({name: [list(members)] for name in defined} | schemas.groups).items():
+            repairer.observe(name, groups, "" if name in known else origin)
+        repairer.forget(
+            [ROWS_OF + name for name in _tables(repairer.findings) if not has(schemas.tables, name)]
+        )
+        rows.follow(schemas.digests)
+        if now >= self._recheck_due:
+            rows.recheck_differences()
+            self._recheck_due = now + _SCHEMA_SECONDS / 2
+        self._plan(samples, touched)
+        self._publish()
+        self._seen = samples
+
+    def _plan(self, samples: Mapping[str, Sample], touched: Sequence[str]) -> None:
+        if self._rows and self._repairer:
+            self._has_work = self._rows.plan(
+                self._schemas.tables, samples, touched, _tables(self._repairer.stale)
+            )
+
+    def _may_read(self) -> bool:
+        """Members that wait for a comparison to take readers again have unlimited credit."""
+        now, urgency = time.monotonic(), self._rows.urgency if self._rows else 0
+        credit = max(urgency, _CREDIT_SECONDS) if urgency else 0
+        return self._has_work and now >= max(self._rows_rested - credit, self._rows_backed_off)
+
+    def _compare_rows(
+        self, members: Mapping[str, Sessions], sender: Connection, rows: RowCheck, repairer: Repairer
+    ) -> None:
+        self._marked = math.inf
+        try:
+            open_snapshots(members, sender)
+            self._seen = {name: replace(sample, ddl=sample.ddl + 1) for name, sample in self._seen.items()}
+        finally:
+            self._marked = begun = time.monotonic()
+        is_free = rows.urgency == math.inf
+        readers = {name: member.reader for name, member in members.items()}
+        rows.read(readers, _READ_SECONDS, only_urgent=is_free or begun < self._rows_rested)
+        now = time.monotonic()
+        self._rows_rested = max(now, self._rows_rested) + (0 if is_free else REST_FACTOR * (now - begun))
+        self._rows_backed_off = now + _LEAST_REST_SECONDS * (rows.failures - CONFIRMATIONS + 1)
+        for name, groups in rows.outcomes.items():
+            repairer.observe(ROWS_OF + name, groups, self._origins.tables.pop(name, ""))
+        rows.outcomes.clear()
+
+    def _repair(self, samples: Mapping[str, Sample], repairer: Repairer) -> None:
+        if repairer.has_work or repairer.is_changed or repairer.is_untidy(samples):
+            self._publish()
+            with ExitStack() as sessions:
+                session = self._connect(samples, _first(samples), sessions)
+                for member in repairer.work(samples, session, partial(self._connect, samples)):
+                    self._origins.allow_local_ddl(samples[member].id)
+
+    def _publish(self) -> None:
+        """Replace what the other thread reports. Where the right member is known, the others differ."""
+        if not self._rows or not self._repairer:
+            return
+        known, schemas, rows = self._repairer.known, self._schemas.result, self._rows.result
+        of_rows = {name: wrong for name, (wrong, _) in known.items() if name.startswith(ROWS_OF)}
+        defined = {name: wrong for name, (wrong, _) in known.items() if name not in of_rows}
+        self.schemas = replace(schemas, differences=schemas.differences | defined)
+        self.rows = replace(rows, differences=rows.differences | of_rows)
+        self.repairs = {name: progress for name, (_, progress) in known.items()}
+        self.repaired = self._repairer.history
+
+
+def _first(samples: Mapping[str, Sample]) -> str:
+    """Return the member on which the agent writes."""
+    return only_writer(samples) or next(iter(samples))
+
+
+def _layout(samples: Mapping[str, Sample]) -> dict[str, tuple[str, str, bool]]:
+    return {name: (sample.id, sample.address, sample.is_writable) for name, sample in samples.items()}
+
+
+def _tables(objects: Iterable[str]) -> list[str]:
+    return [name.removeprefix(ROWS_OF) for name in objects if name.startswith(ROWS_OF)]
 
 
 def _most_work(objects: int) -> float:

@@ -1,7 +1,7 @@
 """The process of the service `cluster-checks`, which checks that writes commit and members are equal.
 
-It samples the members' status, compares their data in a second thread, and probes the clients' addresses in a
-third. Its findings go into a file for `galera-swarm status`, and into metrics for Prometheus.
+It samples the members' status, compares and repairs their data in a second thread, and probes the clients'
+addresses in a third. Its findings go into a file for `galera-swarm status`, and into metrics for Prometheus.
 """
 
 import json
@@ -12,12 +12,13 @@ import time
 import traceback
 from collections.abc import Mapping
 from contextlib import closing
+from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 from .addresses import failing_addresses
 from .comparer import Comparer
-from .report import FILE, METRICS_PORT, Report, metrics
+from .report import FILE, METRICS_PORT, Compared, Report, metrics
 from .samples import Sample, Sampler
 from .sql import Login, store
 from .writes import BLOCKED_SECONDS, WriteCheck
@@ -45,7 +46,7 @@ class Agent:
         sampler, writes, reached = Sampler(self._login), WriteCheck(self._probe), time.monotonic()
         worked = reached
         while True:
-            self._comparer.resume(samples := sampler.sample())
+            self._comparer.watch(samples := sampler.sample())
             self.samples = samples
             reached = time.monotonic() if self.samples else reached
             size = max((sample.cluster_size for sample in self.samples.values()), default=0)
@@ -59,7 +60,9 @@ class Agent:
                 blind=sampler.failure if time.monotonic() - reached > BLOCKED_SECONDS else "",
                 blockage=writes.judge(self.samples),
                 schemas=self._comparer.schemas,
-                rows=self._comparer.rows,
+                rows=self._compared_rows(),
+                repairs=self._comparer.repairs,
+                repaired=self._comparer.repaired,
                 failure=self._comparer.failure or unseen * is_failing,
                 is_failing=is_failing,
                 failures=self._comparer.failures,
@@ -74,6 +77,12 @@ class Agent:
             Path(f"{FILE}.new").write_text(report.as_json())
             os.replace(f"{FILE}.new", FILE)
             time.sleep(_SAMPLE_SECONDS if self.samples else 0.5)
+
+    def _compared_rows(self) -> Compared:
+        """The comparer queues the touched tables before it counts the DDL as seen, hence this order."""
+        is_outdated = self._comparer.has_unseen_ddl(self.samples)
+        rows = self._comparer.rows
+        return replace(rows, is_outdated=is_outdated or rows.is_outdated)
 
     def compare_forever(self) -> None:
         """Compares forever, except while writes are blocked. Unexpected errors are only reported."""

@@ -16,6 +16,8 @@ _LIMITS = {"schemas": 6 * 3600, "rows": 7 * 86400}
 REPORTED_FAILURES = 3
 #: At most this many differing objects of each comparison get a metric.
 _NAMED = 10
+#: This precedes a table's name where its rows are meant.
+ROWS_OF = "rows of table "
 T = TypeVar("T")
 
 
@@ -54,12 +56,28 @@ class BrokenDefiner:
 
 
 @dataclass(frozen=True, kw_only=True)
+class Repaired:
+    """A member has taken these objects from `source`. is_verified: a comparison has found them equal since.
+
+    kept: the table with the member's old rows. Without one, it took an SST and kept all its old data.
+    """
+
+    time: float
+    member: str
+    source: str
+    objects: list[str]
+    kept: str = ""
+    is_verified: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
 class Compared:
     """The last complete comparison of schemas or rows, and the differences that are known now.
 
     time: when it began; 0 if there has been none. first: when the first comparison began. whole: when the
     last comparison began that skipped nothing. differences: for each object, the members that differ from the
-    majority. skipped: the reason for each table that could not be read.
+    right one, or else from the majority. skipped: the reason for each table that could not be read.
+    is_outdated: DDL may have changed a table since, and its rows have not been compared again.
     """
 
     time: float = 0
@@ -68,6 +86,7 @@ class Compared:
     members: list[str] = field(default_factory=list)
     differences: dict[str, list[str]] = field(default_factory=dict)
     skipped: dict[str, str] = field(default_factory=dict)
+    is_outdated: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -79,6 +98,7 @@ class Report:
     started: since when the agent has had members to compare. size: the members in the cluster.
     is_failing: `failure` has lasted too long to be a busy moment. failures: how many came in a row.
     roles, broken_definers: some of each, as of the last comparison of schemas.
+    repairs: how the repair stands, for each difference whose right version is known.
     """
 
     time: float = 0
@@ -95,6 +115,8 @@ class Report:
     roles: list[str] = field(default_factory=list)
     used_up: list[UsedUp] = field(default_factory=list)
     broken_definers: list[BrokenDefiner] = field(default_factory=list)
+    repairs: dict[str, str] = field(default_factory=dict)
+    repaired: list[Repaired] = field(default_factory=list)
 
     @property
     def overdue(self) -> list[str]:
@@ -119,9 +141,10 @@ def parse_report(text: str) -> Report:
     found = json.loads(text)
     parts = {what: from_known_keys(Compared, found[what]) for what in _LIMITS}
     blockage = found["blockage"] and from_known_keys(Blockage, found["blockage"])
-    used_up = [from_known_keys(UsedUp, entry) for entry in found.get("used_up", ())]
-    broken = [from_known_keys(BrokenDefiner, entry) for entry in found.get("broken_definers", ())]
-    lists = {"used_up": used_up, "broken_definers": broken}
+    kinds = {"used_up": UsedUp, "broken_definers": BrokenDefiner, "repaired": Repaired}
+    lists: dict[str, list[object]] = {
+        key: [from_known_keys(kind, entry) for entry in found.get(key, ())] for key, kind in kinds.items()
+    }
     return from_known_keys(Report, {**found, **parts, **lists, "blockage": blockage})
 
 

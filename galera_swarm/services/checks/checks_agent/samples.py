@@ -18,7 +18,7 @@ from .sql import Connection, Login, on_each, rows
 _ANSWER_SECONDS = 4
 #: Sessions are listed only for a member that has committed no more than this since its last sample.
 FEW_COMMITS = 5
-_DDL = re.compile("com_(alter|create|drop|grant|optimize|rename|repair|revoke|truncate)")
+_DDL = re.compile("com_(alter|create|drop|grant|optimize|rename|repair|revoke|truncate)(?!_temporary)")
 _DML = re.compile("com_(delete|insert|load|replace|update)")
 _STATUS = f"""SHOW GLOBAL STATUS
     WHERE Variable_name REGEXP '^(wsrep_|Com_[acdgilortu]|Handler_rollback|{limits.COUNTERS})'"""
@@ -48,6 +48,7 @@ class Session:
 class Sample:
     """A member of the Primary component at one moment.
 
+    id: its Galera UUID, which changes with a restart. cluster: the cluster's state UUID.
     refuses: the variable by which it refuses writes, unless the whole cluster is meant to be read-only. With
         one writer, that is read_only on all other members.
     is_paused: flow control holds its commits back. pauses_others: it asks for flow control.
@@ -56,6 +57,8 @@ class Sample:
     """
 
     name: str
+    id: str = ""
+    cluster: str = ""
     address: str = ""
     at: float = 0
     version: str = ""
@@ -66,6 +69,7 @@ class Sample:
     is_paused: bool = False
     pauses_others: bool = False
     refuses: str = ""
+    is_writable: bool = False
     ddl: int = 0
     writes: int = 0
     rollbacks: int = 0
@@ -120,6 +124,8 @@ class Sampler:
         self._positions[name] = position
         return Sample(
             name=name,
+            id=status["wsrep_gcomm_uuid"],
+            cluster=status["wsrep_local_state_uuid"],
             address=address,
             at=time.monotonic(),
             version=version.partition("-")[0],
@@ -130,6 +136,7 @@ class Sampler:
             is_paused=status.get("wsrep_flow_control_active") == "true",
             pauses_others=status.get("wsrep_flow_control_requested") == "true",
             refuses="" if refuses == "read_only" and rows(session, _READ_ONLY) else refuses,
+            is_writable=not refuses,
             ddl=_total(status, _DDL),
             writes=_total(status, _DML),
             rollbacks=int(status["handler_rollback"]),

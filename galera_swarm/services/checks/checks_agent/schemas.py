@@ -4,12 +4,13 @@ A catalog has one row of kind, name and checksum for each object of a member, an
 holds all members' checksums of one object.
 """
 
+import hashlib
 import heapq
 import random
 import time
 from array import array
 from bisect import bisect_left
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from itertools import chain, groupby, repeat
 from typing import Any
 
@@ -36,7 +37,10 @@ _ROLES = """SELECT User FROM mysql.global_priv
 
 class SchemaCheck:
     """The schema comparison. tables: those with replicated rows and one definition on all members, sorted.
-    waited: seconds spent pausing between readings. objects: the size of the latest catalog."""
+    waited: seconds spent pausing between readings. objects: the size of the latest catalog.
+    missed: the tables that DDL touched while a member was away that has just returned.
+    digests: for each member, a number that changes when DDL touches any table.
+    """
 
     def __init__(self) -> None:
         self.result = Compared()
@@ -44,8 +48,16 @@ class SchemaCheck:
         self.tables: list[str] = []
         self.roles: list[str] = []
         self.broken_definers: list[BrokenDefiner] = []
+        self.missed: set[str] = set()
+        self.digests: dict[str, int] = {}
+        self._away: dict[str, set[str]] = {}
         self._different: dict[Item, Observation] = {}
         self._versions: dict[str, Sequence[int]] = {}
+
+    @property
+    def groups(self) -> dict[str, list[list[str]]]:
+        """Return the members grouped by their version of each object that differs."""
+        return {" ".join(item): seen.groups for item, seen in self._different.items()}
 
     def compare(self, members: Mapping[str, Connection]) -> list[str]:
         """Returns the tables that DDL has created or changed, on any member, since the last comparison."""
@@ -65,8 +77,19 @@ class SchemaCheck:
         touched = [name for at, name in enumerate(tables) if not all(has(old, new[at]) for old, new in pairs)]
         differences = {" ".join(item): minority(seen) for item, seen in sorted(self._different.items())}
         self.result = Compared(time=begun, members=list(members), differences=differences)
+        self._remember_absences(members.keys(), touched)
         self._versions = {name: array("q", sorted(values)) for name, values in versions.items()}
-        return touched
+        self.digests = {name: sum(values) for name, values in versions.items()}
+        return sorted({*touched, *self.missed})
+
+    def _remember_absences(self, present: Collection[str], touched: Sequence[str]) -> None:
+        """A member runs the DDL that it has missed when it returns, and gets its own results."""
+        changed = {
+            member: {name for name in (*self._away.get(member, ()), *touched) if has(self.tables, name)}
+            for member in (*self._away, *(member for member in self._versions if member not in present))
+        }
+        self.missed = {name for member in present for name in changed.pop(member, ())}
+        self._away = changed
 
     def _confirmed(
         self, members: Mapping[str, Connection], suspects: dict[Item, Observation]
@@ -119,5 +142,10 @@ def _versions(session: Connection, catalog: PackedRows, tables: Sequence[str]) -
     found = array("q", [0]) * len(tables)
     for name, value in chain(defined, ids):
         if has(tables, name):
-            found[bisect_left(tables, name)] ^= hash(f"{name} {value}")
+            found[bisect_left(tables, name)] ^= _hash(f"{name} {value}")
     return found
+
+
+def _hash(text: str) -> int:
+    """Unlike `hash`, this is the same in the next agent."""
+    return int.from_bytes(hashlib.blake2b(text.encode(), digest_size=8).digest(), signed=True)

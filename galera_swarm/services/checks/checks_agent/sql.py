@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import pymysql
 
 from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT
+from galera_swarm.services.agent_common.orders import CHECKS_TABLE
 from galera_swarm.services.agent_common.session import open_session
 
 if TYPE_CHECKING:
@@ -17,7 +18,6 @@ if TYPE_CHECKING:
 else:
     Connection = pymysql.Connection
 
-TABLE = "mysql.galera_swarm_checks"
 S = TypeVar("S")
 T = TypeVar("T")
 
@@ -79,7 +79,9 @@ def on_each(members: Mapping[str, S], work: Callable[[str, S], T]) -> dict[str, 
 
 def load(connection: Connection, name: str) -> str | None:
     """Return what `store` has stored under that name."""
-    found = _has_table(connection) and rows(connection, f"SELECT value FROM {TABLE} WHERE name = %s", name)
+    found = _has_table(connection) and rows(
+        connection, f"SELECT value FROM {CHECKS_TABLE} WHERE name = %s", name
+    )
     return str(found[0][0]) if found else None
 
 
@@ -91,5 +93,8 @@ def store(connection: Connection, name: str, value: str) -> None:
     """Commit a row. The table is created when it is missing, as after the restore of an older backup."""
     if not _has_table(connection):
         columns = "name VARCHAR(100) PRIMARY KEY, value LONGTEXT NOT NULL"
-        rows(connection, f"CREATE TABLE IF NOT EXISTS {TABLE} ({columns}) ENGINE = InnoDB CHARSET = ascii")
-    rows(connection, f"REPLACE INTO {TABLE} VALUES (%s, %s)", name, value)
+        rows(
+            connection,
+            f"CREATE TABLE IF NOT EXISTS {CHECKS_TABLE} ({columns}) ENGINE = InnoDB CHARSET = ascii",
+        )
+    rows(connection, f"REPLACE INTO {CHECKS_TABLE} VALUES (%s, %s)", name, value)

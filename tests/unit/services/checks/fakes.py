@@ -16,6 +16,8 @@ class FakeMember:
     rebuilt: tuple[int, ...] = ()
     locked: tuple[int, ...] = ()
     read: list[int] = field(default_factory=list)
+    is_backing_up: bool = False
+    dropped: list[str] = field(default_factory=list)
     stored: dict[str, str] = field(default_factory=dict)
 
     def cursor(self, *_):
@@ -53,8 +55,18 @@ class FakeMember:
                 raise OperationalError(1205, "Lock wait timeout exceeded")
             self.read.append(int(table[1]))
             return [(0, None)]
+        return self._bookkeeping(statement, values)
+
+    def _bookkeeping(self, statement, values):
         if statement.startswith("REPLACE"):
-            self.stored[values[0]] = values[1]
+            key, value = values or ("due", statement)
+            self.stored[key] = value
+        if statement.startswith("DELETE"):
+            self.stored.pop(statement.split("'")[1], None)
+        if "what = 'job'" in statement:
+            return [(1,)] * self.is_backing_up
+        if statement.startswith("DROP"):
+            self.dropped.append(statement.split()[-1])
         if statement.startswith("SELECT value") and values[0] in self.stored:
             return [(self.stored[values[0]],)]
         return [("galera_swarm_checks",)] * statement.startswith("SHOW TABLES")

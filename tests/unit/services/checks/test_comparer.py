@@ -1,5 +1,6 @@
 """Comparisons that keep failing back off, and are reported."""
 
+from dataclasses import replace
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -8,7 +9,7 @@ import pytest
 from galera_swarm.cli.status import checks
 from galera_swarm.services.checks.checks_agent import comparer
 from galera_swarm.services.checks.checks_agent.barrier import BarrierError
-from galera_swarm.services.checks.checks_agent.report import Report, metrics
+from galera_swarm.services.checks.checks_agent.report import Compared, Report, metrics
 from galera_swarm.services.checks.checks_agent.samples import Sample
 from tests.unit.services.checks.fakes import FakeMember, name
 
@@ -89,7 +90,7 @@ def test_a_restart_does_not_postpone_an_overdue_first_pass(cluster):
 def test_an_agent_that_keeps_dying_waits_longer_and_is_reported(cluster):
     def start():
         agent = comparer.Comparer(cluster)
-        agent.resume(SAMPLES)
+        agent.watch(SAMPLES)
         return agent
 
     cluster.barrier.side_effect, seen = MemoryError, []
@@ -121,3 +122,27 @@ def test_only_a_large_schema_earns_a_long_rest(cluster, monkeypatch, tables, lea
         rest = agent.turn(SAMPLES)
         cluster.now += rest
     assert least <= times[1] - times[0] - 300 <= most
+
+
+def test_a_table_that_ddl_touches_is_read_at_once_although_the_agent_rests(cluster, monkeypatch):
+    read = comparer.RowCheck.read
+
+    def for_two_seconds(*arguments, **options):
+        cluster.now += 2
+        read(*arguments, **options)
+
+    monkeypatch.setattr(comparer.RowCheck, "read", for_two_seconds)
+    cluster.attempt(agent := comparer.Comparer(cluster))
+    for member in cluster.members.values():
+        member.altered, member.read = (2,), []
+    marked, altered = ({n: replace(s, ddl=ddl, at=cluster.now) for n, s in SAMPLES.items()} for ddl in (1, 2))
+    assert (agent.has_unseen_ddl(marked), agent.has_unseen_ddl(altered)) == (False, True)
+    agent.turn(altered)
+    assert (cluster.members["b"].read, agent.rows.is_outdated) == ([2], False)
+
+
+def test_status_does_not_call_rows_equal_by_a_comparison_from_before_the_last_ddl():
+    rows = Compared(time=5, whole=5, members=["a", "b"], is_outdated=True)
+    report = Report(size=2, rows=rows)
+    assert list(checks.paragraphs(report)) == ["Rows have not been compared since the last DDL."]
+    assert checks.checks_json(report)["rowsEqual"] is None

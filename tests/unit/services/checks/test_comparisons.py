@@ -61,3 +61,31 @@ def test_a_pass_that_a_wrong_clock_has_planned_is_due():
     for days, is_due in ((-1, True), (2, False), (365, True)):
         check = RowCheck(json.dumps({"due": time.time() + days * 86400}))
         assert check.plan([name(1)], "ab", []) == is_due
+
+
+def test_a_member_that_returns_is_compared_in_the_tables_that_ddl_touched_meanwhile():
+    check = SchemaCheck()
+    for present, altered in (("abc", ()), ("ab", (2,)), ("ab", (2,)), ("abc", (2,))):
+        touched = check.compare({member: FakeMember([1, 2], altered) for member in present})
+    assert touched == [name(2)]
+    assert not check.compare({member: FakeMember([1, 2], (2,)) for member in "abc"})
+
+
+def test_rows_count_as_equal_only_once_they_were_read_after_the_last_ddl():
+    members, tables = {member: FakeMember([1, 2]) for member in "ab"}, [name(1), name(2)]
+
+    def is_outdated(check, digest, touched=()):
+        check.follow({"a": digest, "b": digest})
+        check.plan(tables, members, touched)
+        stored, before = check.as_json(), check.result.is_outdated
+        check.read(members, 600)
+        assert not check.result.is_outdated
+        return before, stored
+
+    check = RowCheck(None)
+    assert is_outdated(check, 1)[0]
+    assert not is_outdated(RowCheck(check.as_json()), 1)[0]
+    assert is_outdated(RowCheck(check.as_json()), 2)[0], "DDL ran while no agent did"
+    was_outdated, stored = is_outdated(check, 2, [name(2)])
+    assert was_outdated
+    assert is_outdated(RowCheck(stored), 2)[0], "the agent ended before it had read the table"
