@@ -130,7 +130,7 @@ def continuity(stage: Stage) -> None:
         sysbench.prepare(access)
         python = ["docker", "exec", "-w", "/opt/galera-swarm-backup", agents.name(3), "/opt/restic/python"]
         with (
-            sysbench.writing(access),
+            sysbench.running(access),
             members.connection(1, 60) as session,
             subprocess.Popen([*python, "-Suc", _CHECKS, str(CHECK_ROUNDS)], stdout=subprocess.PIPE) as checks,
         ):

@@ -18,11 +18,11 @@ from bench.commands import deployed
 from bench.crowd import crowd
 from bench.database.binary_log import binary_log
 from bench.database.contest import contest
-from bench.database.current_reads import current_reads
 from bench.database.encryption import encryption
 from bench.database.failover import kills, recovery_times
 from bench.database.freezes import freezes
 from bench.database.query_statistics import query_statistics
+from bench.database.release import beside_release
 from bench.database.row_comparison import row_comparison
 from bench.database.sizes import sizes
 from bench.existing import existing
@@ -183,7 +183,9 @@ ALONE = (
     Step("rto", "each RTO of the guarantees page; the run fails if one is exceeded", recovery_times),
     Step("freezes", "members frozen for 1 to 10 s, under both kinds of failure detection", freezes),
     Step("tls", "sysbench through load balancers, in clear text and with TLS", encryption),
-    Step("reads", "sysbench at a reader, with and without wsrep_sync_wait", current_reads),
+    Step(
+        "release", "writes, reads and kills of the writer, beside 0.7.0 with load balancers", beside_release
+    ),
     Step("queries", "sysbench with and without database.queryStatistics", query_statistics),
     Step("rows", "sysbench while cluster-checks compares rows", row_comparison),
     Step("typed", "galera-swarm up without changes, beside pulumi preview; --help", typed),

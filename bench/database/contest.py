@@ -9,11 +9,9 @@ import functools
 import math
 import signal
 import statistics
-import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass, replace
-from pathlib import Path
 
 import pymysql
 
@@ -29,13 +27,14 @@ from bench.database.sysbench import (
     account,
     build,
     make_tables,
-    writing,
+    running,
     writing_transactions,
 )
 from bench.stage import Stage
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.balancers import IMAGE as BALANCER
 from tests.e2e.galera_service.balancers import Balancers
+from tests.e2e.galera_service.default_cluster import DEFAULTS, NUMBERS, default_cluster
 from tests.e2e.galera_service.members import Members, eventually
 from tests.e2e.ledger import Endpoint, ask
 
@@ -112,13 +111,18 @@ def _note_pair(stage: Stage, image: str, turns: Mapping[str, list[Turn]]) -> Non
     ours, theirs = mean_of(turns[OURS]), mean_of(turns[THEIRS])
     for what, found in ((OURS, ours), (THEIRS, theirs)):
         stage.note("sql", f"{image}: writing transactions {what}", found.rate, unit=UNIT)
-    each = [their.rate / our.rate for our, their in zip(turns[OURS], turns[THEIRS], strict=True)]
-    error = f"± {statistics.stdev(each) / math.sqrt(len(each)):.3f} in {len(each)} turns"
+    error = ratio_error(turns[THEIRS], turns[OURS])
     for what, times, note in (
         ("their transactions for one of ours", theirs.rate / ours.rate, error),
         ("our servers' work for one against theirs", ours.work / theirs.work, ""),
     ):
         stage.note("sql", f"{image}: {what}", times, unit="times", target=1.05, note=note)
+
+
+def ratio_error(dividends: Sequence[Turn], divisors: Sequence[Turn]) -> str:
+    """Return the standard error of the ratio of two setups' rates."""
+    each = [one.rate / other.rate for one, other in zip(dividends, divisors, strict=True)]
+    return f"± {statistics.stdev(each) / math.sqrt(len(each)):.3f} in {len(each)} turns"
 
 
 def mean_of(turns: Sequence[Turn]) -> Turn:
@@ -158,7 +162,7 @@ def _sliced_turn(setups: Mapping[str, Setup], slices: int) -> dict[str, Turn]:
         sides = {}
         for name, setup in setups.items():
             enough = _committed(setup.access) + CLIENTS
-            clients = stack.enter_context(writing(setup.access))
+            clients = stack.enter_context(running(setup.access))
             eventually("transactions", functools.partial(_has_committed, setup.access, enough))
             send([clients], signal.SIGSTOP)
             sides[name] = Side(clients, helper_pids(setup.beside))
@@ -249,20 +253,21 @@ def our_cluster(
 
     options: added to my.cnf.
     """
-    with tempfile.TemporaryDirectory() as room, ExitStack() as stack:
-        members = Members(Path(room), image=image, settings=settings)
-        stack.callback(members.close)
-        (Path(room) / "user.cnf").write_text(BUFFER_POOL + options)
-        members.bootstrap(1, 2, 3)
-        balancers = Balancers(members, Path(room))
-        stack.callback(balancers.close)
-        balancers.start(1)
-        balancers.agreed()
-        (front,) = balancers.endpoints
-        made = stack.enter_context(account(lambda sql: members.sql(1, sql), front.host, front.port))
-        make_tables(made)
-        names = [members.name(n) for n in (1, 2, 3)]
-        yield members, Setup(made, names, beside=[*names, balancers.name(1)])
+    with (
+        default_cluster(image, settings=[*DEFAULTS, *settings], my_cnf=BUFFER_POOL + options) as balancers,
+        with_tables(balancers) as setup,
+    ):
+        yield balancers.members, setup
+
+
+@contextmanager
+def with_tables(balancers: Balancers) -> Iterator[Setup]:
+    """Yield access to new tables through the writer port."""
+    members, (front,) = balancers.members, balancers.endpoints
+    with account(lambda sql: members.sql(1, sql), front.host, front.port) as access:
+        make_tables(access)
+        names = [members.name(n) for n in NUMBERS]
+        yield Setup(access, names, beside=[*names, balancers.name(1)])
 
 
 @contextmanager

@@ -2,11 +2,9 @@
 
 import secrets
 import statistics
-import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
-from pathlib import Path
 
 from bench.database.stock import StockCluster
 from bench.promised_times import check_rto
@@ -14,15 +12,13 @@ from bench.stage import Stage
 from components.galera.timeouts import galera_environment
 from galera_swarm.settings.model.database import Database
 from galera_swarm.settings.writers import WRITERS_VARIABLE
-from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.balancers import IMAGE as BALANCER
 from tests.e2e.galera_service.balancers import Balancers
+from tests.e2e.galera_service.default_cluster import IMAGE, NUMBERS, default_cluster
 from tests.e2e.galera_service.members import Members, cut_off, eventually
 from tests.e2e.galera_service.stalls import frozen_appliers
 from tests.e2e.ledger import Endpoint, Ledger, ask, connect, wsrep
 
-IMAGE = Database().effective_image
-NUMBERS = (1, 2, 3)
 KILLS = 20
 #: The stock cluster takes a turn after this many of our kills, since its turns are much longer.
 KILLS_PER_STOCK_KILL = 4
@@ -65,22 +61,22 @@ def _site(detection: str | None = None) -> Iterator[Site]:
     database = Database.model_validate({"failureDetection": detection} if detection else {})
     environment = galera_environment(database, wan=False) | {WRITERS_VARIABLE: "one"}
     settings = [f"{name}={value}" for name, value in environment.items()]
-    build_image(IMAGE)
-    with ExitStack() as stack:
-        scratch = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        members = stack.enter_context(closing(Members(scratch, IMAGE, settings=settings)))
-        members.bootstrap(*NUMBERS)
-        balancers = stack.enter_context(closing(Balancers(members, scratch)))
-        balancers.start(1)
-        balancers.agreed()
-        with Ledger(balancers.endpoints, members.password) as ledger:
-            yield Site(members, balancers, ledger)
-        for number in NUMBERS:
-            lost = ledger.lost_on(Endpoint(f"galera-{number}", members.address(number), 3306))
-            assert not lost, f"galera-{number} lacks {len(lost)} acknowledged rows"
+    with default_cluster(settings=settings) as balancers, writing_site(balancers) as site:
+        yield site
 
 
-def _kill_process(site: Site, writer: int) -> None:
+@contextmanager
+def writing_site(balancers: Balancers) -> Iterator[Site]:
+    """Fails at the end if a member lacks an acknowledged row."""
+    members = balancers.members
+    with Ledger(balancers.endpoints, members.password) as ledger:
+        yield Site(members, balancers, ledger)
+    for number in NUMBERS:
+        lost = ledger.lost_on(Endpoint(f"galera-{number}", members.address(number), 3306))
+        assert not lost, f"galera-{number} lacks {len(lost)} acknowledged rows"
+
+
+def kill_process(site: Site, writer: int) -> None:
     site.members.kill_server(writer)
     eventually("the container's exit", lambda: not site.members.running(writer))
     site.await_writes()
@@ -157,7 +153,7 @@ def kills(stage: Stage) -> None:
     ours, theirs = [], []
     with _site() as site, _stock_site() as (stock, stock_ledger):
         for turn in range(KILLS):
-            ours.append(site.pause_of(_kill_process))
+            ours.append(site.pause_of(kill_process))
             if turn % KILLS_PER_STOCK_KILL == 0:
                 theirs.append(_stock_pause(stock, stock_ledger))
     for name, pauses in (("ours", ours), ("stock", theirs)):

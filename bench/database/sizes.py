@@ -5,12 +5,10 @@ The sizes are server settings such as the redo log and the gcache. `our_cluster`
 A turn consists of SLICES such pairs, and its `rate` is in transactions per second.
 """
 
-import math
-import statistics
 from collections.abc import Mapping
 from dataclasses import replace
 
-from bench.database.contest import Setup, in_sliced_turns, mean_of, our_cluster
+from bench.database.contest import Setup, in_sliced_turns, mean_of, our_cluster, ratio_error
 from bench.database.sysbench import ACCOUNT, build, make_tables
 from bench.stage import Stage
 from galera_swarm.settings import sizing
@@ -52,8 +50,7 @@ def _enlarged(members: Members, setup: Setup) -> Setup:
 
 def _compare(stage: Stage, what: str, setups: Mapping[str, Setup]) -> None:
     turns = in_sliced_turns(setups, TURNS, SLICES)
-    each = [new.rate / old.rate for old, new in zip(turns["fixed"], turns["derived"], strict=True)]
-    error = f"± {statistics.stdev(each) / math.sqrt(TURNS):.3f} in {TURNS} turns"
+    error = ratio_error(turns["derived"], turns["fixed"])
     times = mean_of(turns["fixed"]).rate / mean_of(turns["derived"]).rate
     title = f"{what}: writes with fixed sizes relative to derived ones"
     stage.note("sizing", title, times, unit="times", target=1.0, note=error)

@@ -135,21 +135,21 @@ def rate(report: str) -> float:
 
 
 @contextmanager
-def writing(access: Access) -> Iterator[int]:
-    """Runs writing clients for the block, and yields their PID. Raises SysbenchError if they exit early."""
+def running(access: Access, work: str = _WRITES, clients: int = CLIENTS) -> Iterator[int]:
+    """Runs clients for the block, and yields their PID. Raises SysbenchError if they exit early."""
     name = f"{IMAGE}-{secrets.token_hex(3)}"
-    arguments, options = _call(access, "run", LONGEST_SECONDS)
+    arguments, options = _call(access, "run", LONGEST_SECONDS, work, clients=clients)
     with subprocess.Popen(
         [*_RUN, f"--name={name}", *arguments],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
-    ) as clients:
+    ) as process:
         try:
             with suppress(subprocess.TimeoutExpired):  # only to write and close stdin
-                clients.communicate(options, timeout=0.2)
-            while not (pid := _process_of(name)) and clients.poll() is None:
+                process.communicate(options, timeout=0.2)
+            while not (pid := _process_of(name)) and process.poll() is None:
                 time.sleep(0.05)  # docker does not signal the container's start
             if pid:
                 yield pid
@@ -157,7 +157,7 @@ def writing(access: Access) -> Iterator[int]:
         finally:
             docker("rm", "--force", name, check=False)
         if not lasted:
-            message = f"sysbench run at {access.host}:{access.port} failed:\n{clients.communicate()[0]}"
+            message = f"sysbench run at {access.host}:{access.port} failed:\n{process.communicate()[0]}"
             raise SysbenchError(message)
 
 
@@ -185,7 +185,7 @@ def _sysbench(
 
 
 def _call(
-    access: Access, command: str, seconds: int, work: str = _WRITES, events: int = 0
+    access: Access, command: str, seconds: int, work: str, events: int = 0, clients: int = CLIENTS
 ) -> tuple[list[str], str]:
     """Return docker's arguments and stdin. The password is on stdin, where other users cannot read it."""
     options = {
@@ -194,7 +194,7 @@ def _call(
         "mysql-user": ACCOUNT,
         "mysql-password": access.password,
         "mysql-db": ACCOUNT,
-        "threads": CLIENTS,
+        "threads": clients,
         "time": seconds,
         "events": events,
         "rand-type": "uniform",

@@ -4,7 +4,7 @@ import csv
 import re
 import time
 import urllib.request
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -45,6 +45,10 @@ class Balancers:
     members: Members
     scratch: Path
     endpoints: list[Endpoint] = field(default_factory=list)
+    reader_balance: str = "leastconn"
+    """Not a stack's default, so that one host sees which members are in the pool."""
+    files: Mapping[str, str] = field(default_factory=dict)
+    """A release's configuration and programs, in place of today's."""
 
     def start(self, count: int, segments: Sequence[int] = (), *, client_address: bool = False) -> None:
         """Start load balancers. `segments` has the segment of each, for members in several datacenters."""
@@ -59,7 +63,7 @@ class Balancers:
             members_name=peers,
             members=3,
             image=IMAGE,
-            reader_balance="leastconn",  # so that one host sees which members are in the pool
+            reader_balance=self.reader_balance,
             wan=segment is not None,
             client_address=client_address,
             tolerant=set(DEFAULT_TIMEOUTS) <= set(self.members.settings),
@@ -72,7 +76,7 @@ class Balancers:
         docker("rm", name, check=False)
         place = self.scratch / name
         place.mkdir(exist_ok=True)
-        for file, text in files.items():
+        for file, text in (self.files or files).items():
             (place / file).write_text(text)
             (place / file).chmod(0o755)
         docker(

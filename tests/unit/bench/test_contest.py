@@ -81,7 +81,7 @@ def test_in_sliced_turns_each_is_counted_by_its_own_seconds(monkeypatch: pytest.
     committed, orders = {"a": 0, "b": 0}, []
 
     @contextmanager
-    def writing(access: Access) -> Iterator[int]:
+    def running(access: Access) -> Iterator[int]:
         committed[access.host] += 1000  # until they are stopped: not counted
         yield ord(access.host)
 
@@ -93,7 +93,7 @@ def test_in_sliced_turns_each_is_counted_by_its_own_seconds(monkeypatch: pytest.
         return {"a": 2.0, "b": 4.0}
 
     for name, fake in {
-        "writing": writing,
+        "running": running,
         "in_slices": in_slices,
         "send": lambda *_: None,
         "helper_pids": lambda containers: [len(containers)],

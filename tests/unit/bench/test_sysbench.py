@@ -113,7 +113,7 @@ esac
 
 def test_clients_write_as_long_as_the_block_lasts(docker: Path) -> None:
     (docker / "docker").write_text(_DOCKER)
-    with sysbench.writing(ACCESS) as clients:
+    with sysbench.running(ACCESS) as clients:
         assert clients == 4711
         assert "mysql-password=a-word\n" in (docker / "stdin").read_text()
     assert not (docker / "pid").exists()
@@ -124,5 +124,5 @@ def test_clients_that_end_before_their_time_are_an_error(docker: Path, refused: 
     (docker / "docker").write_text(_DOCKER)
     if refused:
         (docker / "refused").touch()
-    with pytest.raises(SysbenchError, match="cut off"), sysbench.writing(ACCESS):
+    with pytest.raises(SysbenchError, match="cut off"), sysbench.running(ACCESS):
         (docker / "pid").unlink()
