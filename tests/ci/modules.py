@@ -326,6 +326,7 @@ MODULES = (
         f"{_supervisor('role', 'rules')} components/dead_peers.py services/load_balancer/writer.lua",
     ),
     Module("galera_service/current_reads", 3, 37, _supervisor("role", "server")),
+    Module("galera_service/bookings", 4, 40, "tests/faults/soak/bookings.py"),
     Module(
         "galera_service/single_writer",
         5,

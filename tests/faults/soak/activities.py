@@ -11,6 +11,7 @@ from tests.e2e.balancer_clients import writers
 from tests.e2e.cluster import Member
 from tests.e2e.stack import await_condition
 from tests.faults.soak import absence
+from tests.faults.soak.bookings import Bookings
 from tests.faults.soak.clients import Clients
 from tests.faults.soak.site import MEMBER, PATIENCE_SECONDS, Server, Site, processes
 
@@ -31,6 +32,7 @@ class Scene:
 
     site: Site
     clients: Clients
+    bookings: Bookings
     pool: ThreadPoolExecutor
     held: ExitStack = field(default_factory=ExitStack)
     work: Future[Any] | None = None

@@ -4,7 +4,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import replace
 
 import pymysql
@@ -77,7 +77,7 @@ class Round:
         with ThreadPoolExecutor() as pool:
             with clients.running(), pools.running(), bookings.running():
                 pools.await_commits(pools.locks, PATIENCE_SECONDS)
-                begun, scene = self._await_writes(), Scene(self.site, clients, pool)
+                begun, scene = self._await_writes(), Scene(self.site, clients, bookings, pool)
                 with scene.held:
                     sign = ACTIVITIES[self.plan.activity](scene)
                     if scene.absent:
@@ -87,7 +87,7 @@ class Round:
                 if healed:
                     self._await_leader(pools)
             self._find("locks", double_holders(pools.tenures))
-            self._find("reads", bookings.findings[:5] if bookings.sellers else ["no seat was sold"])
+            self._check_bookings(bookings)
             if healed:
                 cluster = self.site.cluster
                 self._find("locks", pools.orphans(cluster.endpoints, cluster.password, PATIENCE_SECONDS // 2))
@@ -117,6 +117,11 @@ class Round:
         print_progress(
             f"  the leader was on {', '.join(held.member for held in pools.tenures if held.lock == LEADER)}"
         )
+
+    def _check_bookings(self, bookings: Bookings) -> None:
+        for member, has_backlog in bookings.changes:
+            print_progress(f"  {member} became the writer {'with' if has_backlog else 'WITHOUT'} a backlog")
+        self._find("reads", list(bookings.findings.values()) if bookings.sellers else ["no seat was sold"])
 
     def _check_backups(self, scene: Scene) -> None:
         activity, has_failed = self.plan.activity, scene.work and scene.work.result().returncode
@@ -157,7 +162,8 @@ class Round:
         servers.sort(key=lambda server: server not in busy)
         victims = servers[: EXTENTS[plan.extent]]
         if (plan.activity, plan.extent) == ("writing", "one") and plan.fault in (*SHORTAGES, "hung-disk"):
-            self._find("delay", self._keep_sick(scene, victims))
+            with self._backlog(scene, victims):
+                self._find("delay", self._keep_sick(scene, victims))
             return
         self.result.hit = self._inject(scene, victims, sign)
         if plan.chance("again").random() < 0.25:
@@ -167,15 +173,22 @@ class Round:
             time.sleep(plan.chance("delay").uniform(0, 8))
             self._inject(scene, victims, list)
 
+    def _backlog(self, scene: Scene, victims: list[Server]) -> AbstractContextManager[None]:
+        """If the writer is among the victims, the next one has to meet a backlog."""
+        hosts = {victim.name for victim in victims}
+        struck = {member.name for member in self.site.cluster.members if member.hostname in hosts}
+        return scene.bookings.failing_writer() if scene.bookings.writer in struck else nullcontext()
+
     def _inject(self, scene: Scene, victims: list[Server], sign: Sign) -> bool:
         """Returns whether the activity was running on a victim when the fault struck."""
         busy: list[Server] = []
         try:
-            FAULTS[self.plan.fault](victims, lambda: busy.extend(sign()))
-            print_progress(f"  {self.plan.fault} on {', '.join(victim.name for victim in victims)}")
-            self._green.append(scene.pool.submit(self._green_status))
-            is_brief = self.plan.fault in ("kill", "power-cut")
-            time.sleep(self.plan.chance("length").uniform(*((1, 8) if is_brief else (4, 30))))
+            with self._backlog(scene, victims):
+                FAULTS[self.plan.fault](victims, lambda: busy.extend(sign()))
+                print_progress(f"  {self.plan.fault} on {', '.join(victim.name for victim in victims)}")
+                self._green.append(scene.pool.submit(self._green_status))
+                is_brief = self.plan.fault in ("kill", "power-cut")
+                time.sleep(self.plan.chance("length").uniform(*((1, 8) if is_brief else (4, 30))))
         finally:
             undo([server for server in self.site.servers() if server in victims])
         return bool(set(busy) & set(victims))
