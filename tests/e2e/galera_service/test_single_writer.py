@@ -23,6 +23,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 ALL = (1, 2, 3)
 READ_ONLY, NOT_REPLICATED = 1290, 4165
+COM_RESET_CONNECTION = 0x1F
 SUPERVISOR = f"$(cat {RUN_DIR}/job-run_supervisor)"
 OBJECTS = """SELECT name, body FROM mysql.proc WHERE db = 'app' UNION ALL SELECT name, body FROM mysql.event
     UNION ALL SELECT table_name, '' FROM information_schema.tables WHERE table_schema = 'app'
@@ -142,6 +143,18 @@ def test_a_reader_can_use_temporary_tables(cluster: Balancers) -> None:
     with session(replace(cluster.endpoints[0], port=6447)) as reader:
         reader.query("CREATE TEMPORARY TABLE report SELECT 7 AS n")
         assert rows(reader, "SELECT n FROM report") == [(7,)]
+
+
+@pytest.mark.usefixtures("writer")
+def test_a_reader_sees_each_write_after_its_pool_has_reset_it(cluster: Balancers) -> None:
+    """The image needs MariaDB's fix of MDEV-41385. The table has no key, so its update is applied slowly."""
+    (port,) = cluster.endpoints
+    with session(port) as client, session(replace(port, port=6447)) as reader:
+        client.query("CREATE TABLE batch SELECT seq AS id, 0 AS n FROM seq_1_to_2000")
+        reader._execute_command(COM_RESET_CONNECTION, b"")
+        reader._read_ok_packet()
+        client.query("UPDATE batch SET n = 1")
+        assert rows(reader, "SELECT MIN(n) FROM batch") == [(1,)]
 
 
 def test_a_member_that_is_opened_by_hand_is_closed_again(members: Members, writer: int) -> None:
