@@ -44,4 +44,4 @@ def test_the_next_writer_meets_a_backlog(cluster: Balancers, signal: str) -> Non
 
     print(*bookings.findings.values(), sep="\n")
     assert bookings.changes == [(bookings.writer, True)]
-    assert "sale" in bookings.findings if is_release else not bookings.findings
+    assert "writer" in bookings.findings if is_release else not bookings.findings

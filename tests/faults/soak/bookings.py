@@ -54,7 +54,7 @@ class Bookings:
         self._failing, self._has_backlog = "", threading.Event()
         # The seat that was sold with the latest backlog, and the latest that was read on another member.
         self._backlog_seat = self._applied_seat = 0
-        self._was_behind = False
+        self._latest_seat, self._was_behind = 0, False
 
     @contextmanager
     def running(self) -> Iterator[None]:
@@ -96,10 +96,13 @@ class Bookings:
                 seat, seller = self._sell(writer)
                 for port, session in (("reader", reader), ("writer", writer)):
                     ((last, member),) = rows(session, _LAST_SEAT)
-                    if last < seat:
-                        self.findings.setdefault(port, f"the {port} port missed seat {seat} on {member}")
+                    self._check_read(port, member, last, seat)
                     if member != seller:
                         self._applied_seat = last
+
+    def _check_read(self, port: str, member: str, last: int, sold: int) -> None:
+        if last < sold:
+            self.findings.setdefault(port, f"the {port} port missed seat {sold} on {member}")
 
     def _leave_backlogs(self) -> None:
         """A handover closes the idle session, and waits for the other, which is always in a transaction.
@@ -120,10 +123,15 @@ class Bookings:
                     self._has_backlog.set()
 
     def _sell(self, writer: Any, *, with_backlog: bool = False) -> tuple[int, str]:
-        """Return the seat, and the member that sold it."""
+        """Return the seat, and the member that sold it.
+
+        Its read is checked at once, since its commit waits for a backlog, and may time out.
+        """
+        sold = self._latest_seat
         rows(writer, "BEGIN")
         rows(writer, "SELECT id FROM booking.shows FOR UPDATE")
         ((last, member),) = rows(writer, _LAST_SEAT)
+        self._check_read("writer", member, last, sold)
         seat = int(last) + 1
         rows(writer, "INSERT INTO booking.seats (seat) VALUES (%s)", seat)
         if with_backlog:
@@ -137,6 +145,7 @@ class Bookings:
             if self.writer not in ("", member):
                 self.changes.append((member, self._was_behind))
             self.sellers[seat] = self.writer = member
+            self._latest_seat = max(self._latest_seat, seat)
             if with_backlog:
                 self._backlog_seat = seat
             self._was_behind = self._applied_seat < self._backlog_seat
