@@ -127,7 +127,7 @@ def _comparison(report: Report) -> Iterator[_Row]:
     latest = max((findings.compared_at or 0 for findings in found if len(findings.compared) > 1), default=0)
     if any(findings.differences for findings in found):
         yield "consistency", _FAILING, "the members differ"
-    elif checked and checked.rows.whole:
+    elif checked and checked.rows.whole and not checked.rows.is_outdated:
         yield (
             "consistency",
             _WARNING if checked.overdue else _OK,

@@ -143,6 +143,8 @@ def test_a_copy_is_exact_while_a_client_writes_and_keeps_the_old_rows(members: M
             opened.query(setting)
         return opened
 
+    with pytest.raises(pymysql.MySQLError, match="not the writer's"):
+        copy_table("`app`.`odd`", partial(session, 3), partial(session, 2), "mysql.from_a_reader")
     old = members.sql(2, f"{CURRENT} SELECT token FROM app.odd WHERE id = 9000")
     with busy(members, "app.odd", 8000):
         for n in READERS:
@@ -152,7 +154,7 @@ def test_a_copy_is_exact_while_a_client_writes_and_keeps_the_old_rows(members: M
     assert len(distinct(members, table.query)) == 1
     assert distinct(members, "SELECT id FROM app.child") == {((0,),)}
     assert members.sql(2, "SELECT token FROM mysql.old_odd WHERE id = 9000") == old
-    members.sql(1, "DROP TABLE IF EXISTS app.child, app.odd, mysql.old_odd")
+    members.sql(1, "DROP TABLE IF EXISTS app.child, app.odd, mysql.old_odd, mysql.from_a_reader")
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,7 @@ from pymysql import MySQLError
 
 from . import checksums
 from .barrier import BarrierError, Sessions, open_snapshots
-from .origin import Origins, only_writer
+from .origin import Origins, has_lost_rows, only_writer
 from .repairer import Repairer
 from .report import REPORTED_FAILURES, ROWS_OF, BrokenDefiner, Compared, Repaired
 from .rows import RowCheck
@@ -190,7 +190,7 @@ class Comparer:
         rows: RowCheck,
         repairer: Repairer,
     ) -> None:
-        schemas, known, count = self._schemas, self._schemas.groups, self._origins.count(samples, members)
+        schemas, known, count = self._schemas, self._schemas.different, self._origins.count(samples, members)
         begun, schemas.waited = time.monotonic(), 0
         try:
             touched = schemas.compare(members)
@@ -200,17 +200,19 @@ class Comparer:
             self._schemas_rested = max(now, self._schemas_rested) + rest
         self._schemas_due = max(now + _SCHEMA_SECONDS, self._schemas_rested)
         origin = self._origins.since_last(count, samples, members)
-        differing, writer = rows.result.differences, only_writer(samples)
         # A member that returns has run the DDL that it missed. The writer has served its result meanwhile.
-        origins = dict.fromkeys(touched, origin) | dict.fromkeys(
-            schemas.missed, writer * (writer in self._seen)
-        )
+        served = writer if (writer := only_writer(samples)) in self._seen else ""
+        origins = dict.fromkeys(touched, origin.writer) | dict.fromkeys(schemas.missed, served)
+        differing, different = rows.result.differences, schemas.different
         self._origins.tables |= {
             name: who for name, who in origins.items() if ROWS_OF + name not in differing
         }
-        defined = [name for name in repairer.findings if not name.startswith(ROWS_OF)]
-        for name, groups in ({name: [list(members)] for name in defined} | schemas.groups).items():
-            repairer.observe(name, groups, "" if name in known else origin)
+        for name in [name for name in repairer.findings if not name.startswith(ROWS_OF)]:
+            if name not in different:
+                repairer.observe(name, [list(members)], "")
+        for name, seen in different.items():
+            lacking = [member for member, reading in seen.readings.items() if reading == checksums.ABSENT]
+            repairer.observe(name, seen.groups, "" if name in known else origin.of_definition(name, lacking))
         repairer.forget(
             [ROWS_OF + name for name in _tables(repairer.findings) if not has(schemas.tables, name)]
         )
@@ -249,8 +251,9 @@ class Comparer:
         now = time.monotonic()
         self._rows_rested = max(now, self._rows_rested) + (0 if is_free else REST_FACTOR * (now - begun))
         self._rows_backed_off = now + _LEAST_REST_SECONDS * (rows.failures - CONFIRMATIONS + 1)
-        for name, groups in rows.outcomes.items():
-            repairer.observe(ROWS_OF + name, groups, self._origins.tables.pop(name, ""))
+        for name, seen in rows.outcomes.items():
+            origin = self._origins.tables.pop(name, "")
+            repairer.observe(ROWS_OF + name, seen.groups, "" if has_lost_rows(origin, seen) else origin)
         rows.outcomes.clear()
 
     def _repair(self, samples: Mapping[str, Sample], repairer: Repairer) -> None:

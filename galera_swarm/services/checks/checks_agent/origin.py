@@ -5,18 +5,18 @@ alone, as in a rolling schema upgrade. Such a member has counted more statements
 replicated DDL counts everywhere, and nothing is attributed then.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 
 from pymysql import MySQLError
 
 from .samples import Sample
 from .sql import Connection, rows
+from .verdict import Observation
 
-#: With wsrep_sync_wait, a member has applied what the writer had replicated.
-_TABLE_DDL = """SET STATEMENT wsrep_sync_wait = 1 FOR SELECT SUM(variable_value)
-    FROM information_schema.global_status
-    WHERE variable_name REGEXP '^COM_((ALTER|CREATE|DROP|RENAME)_(TABLE|INDEX)|TRUNCATE)$'"""
+#: With wsrep_sync_wait, a member has applied what the writer had replicated. Members switch events by themselves.
+_DDL = """SET STATEMENT wsrep_sync_wait = 1 FOR SELECT SUM(variable_value) FROM information_schema.global_status
+    WHERE variable_name REGEXP '^COM_((ALTER|CREATE|DROP|RENAME)_(?!TEMPORARY|EVENT)|TRUNCATE)'"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -32,12 +32,38 @@ class Count:
     leads: Mapping[str, tuple[int, int]]
 
 
-def origin(before: Count | None, after: Count) -> str:
-    """Return the member that answered all DDL between two counts, or nothing if that is unknown."""
+@dataclass(frozen=True)
+class Origin:
+    """writer: the member that answered all DDL between two counts, or nothing if that is unknown.
+
+    ran_more: it has also counted statements that it did not replicate, whether they failed or not.
+    """
+
+    writer: str = ""
+    ran_more: bool = False
+
+    def of_definition(self, name: str, lacking: Collection[str]) -> str:
+        """Return who is right about an object, which the members in `lacking` do not have.
+
+        An operator may have begun on the writer, and go on with the others. That does not explain an object
+        that only they have, nor a table that they lack, as after CREATE TABLE ... ENGINE=MyISAM SELECT.
+        """
+        is_explained = not self.ran_more or self.writer in lacking or (lacking and name.startswith("table "))
+        return self.writer if is_explained else ""
+
+
+def origin(before: Count | None, after: Count) -> Origin:
     if before is None or before.term != after.term or not after.leads.keys() <= before.leads.keys():
-        return ""
-    is_replicated = all(least <= before.leads[id_][1] for id_, (least, _) in after.leads.items())
-    return after.writer if is_replicated else ""
+        return Origin()
+    if any(least > before.leads[id_][1] for id_, (least, _) in after.leads.items()):
+        return Origin()
+    return Origin(after.writer, any(most < before.leads[id_][0] for id_, (_, most) in after.leads.items()))
+
+
+def has_lost_rows(writer: str, seen: Observation) -> bool:
+    """Return whether the writer lacks rows on which all others agree. DDL has only brought that to light."""
+    own, others = seen.readings.get(writer), {row for name, row in seen.readings.items() if name != writer}
+    return own is not None and len(others) == 1 and (own.rows or 0) < (others.pop().rows or 0)
 
 
 class Origins:
@@ -66,13 +92,13 @@ class Origins:
 
     def since_last(
         self, count: Count, samples: Mapping[str, Sample], members: Mapping[str, Connection]
-    ) -> str:
+    ) -> Origin:
         """Return the origin of what a comparison has just seen. count: from just before that comparison."""
         last, self._last = self._last, count
         try:
             return origin(last, self.count(samples, members))
         except MySQLError:
-            return ""
+            return Origin()
 
     def allow_local_ddl(self, member_id: str) -> None:
         """The agent itself has run a statement on that member alone."""
@@ -88,4 +114,4 @@ def only_writer(samples: Mapping[str, Sample]) -> str:
 
 
 def _counted(session: Connection) -> int:
-    return int(rows(session, _TABLE_DDL)[0][0])
+    return int(rows(session, _DDL)[0][0])

@@ -73,11 +73,15 @@ class Repairer:
 
     def _progress(self, finding: Finding) -> str:
         source, resync = finding.right[0], self._state.resync
-        if resync and resync.id in self._ids and time.time() - resync.time > _LEAVE_SECONDS:
+        if resync and self._is_declined():
             return f"{source} is right, but {resync.member} has not begun its resync; see its log"
         if not resync and not self.stale and set(finding.wrong) <= set(finding.resynced):
             return f"{source} is right, but the repair has failed"
         return f"being repaired from {source}"
+
+    def _is_declined(self) -> bool:
+        resync = self._state.resync
+        return bool(resync and resync.id in self._ids and time.time() - resync.time > _LEAVE_SECONDS)
 
     def watch(self, samples: Mapping[str, Sample]) -> None:
         """Notice members that have returned, and right ones that are gone."""
@@ -88,6 +92,9 @@ class Repairer:
             state.resync = None
             for finding in state.findings.values():
                 finding.treated.append(resync.member)
+        if resync and self._is_declined():  # It is ordered again after the member's next restart.
+            for finding in state.findings.values():
+                finding.resynced = [member for member in finding.resynced if member != resync.member]
         gone = [name for name, finding in state.findings.items() if not samples.keys() & {*finding.right}]
         if not gone or not writer:
             self._right_seen = time.monotonic()

@@ -89,10 +89,10 @@ class Repairs:
         """Return what to do after all findings have been compared again.
 
         An SST repairs all of a member's objects, so it comes first. Its donor is the writer only if no other
-        member is right.
+        member is right. One that has not ended, or that its member declines, holds up only other SSTs.
         """
         wrong = self.wrong
-        if self.resync or not writer or writer in wrong:
+        if not writer or writer in wrong:
             return None
         copies = []
         for name, finding in self.findings.items():
@@ -101,11 +101,12 @@ class Repairs:
             ]
             if writer not in finding.right or not open_:
                 continue
-            for member in open_:
-                if name not in copyable or finding.copies.get(member, 0) >= _COPIES:
-                    donors = [other for other in present if other != writer and self._is_right(other)]
-                    return Resync(member, next(iter(donors), writer))
-            copies.append(Copy(name, open_))
+            hard = [m for m in open_ if name not in copyable or finding.copies.get(m, 0) >= _COPIES]
+            if hard and not self.resync:
+                donors = [other for other in present if other != writer and self._is_right(other)]
+                return Resync(hard[0], next(iter(donors), writer))
+            if easy := [member for member in open_ if member not in hard]:
+                copies.append(Copy(name, easy))
         return next(iter(copies), None)
 
     def _is_right(self, member: str) -> bool:

@@ -78,7 +78,7 @@ class Progress:
 class RowCheck:
     """The row comparison. stored: what `as_json` returned earlier.
 
-    outcomes: the members grouped by their rows, of each table that differs or was read besides the pass.
+    outcomes: the last observation of each table that differs or was read besides the pass.
     The caller takes them out. Reading ends at the first range that differs.
     """
 
@@ -92,7 +92,7 @@ class RowCheck:
         self._extra: deque[Job] = deque()
         self._members: set[str] = set()
         self._digests: Mapping[str, int] = {}
-        self.outcomes: dict[str, list[list[str]]] = {}
+        self.outcomes: dict[str, Observation] = {}
 
     def as_json(self) -> str:
         """Return the progress, as JSON."""
@@ -228,7 +228,7 @@ class RowCheck:
         )
         if item in job.verdict.different:
             differences[job.name] = (sorted({*minority(seen), *absent}), "" if absent else job.after)
-            self.outcomes[job.name] = seen.groups
+            self.outcomes[job.name] = seen
         elif last:
             size = job.range_rows * 2 if took < _RANGE_SECONDS else job.range_rows // 2 + 1
             rest = Job(job.name, last, size, absent=absent, is_touched=job.is_touched, equal=equal)
@@ -237,7 +237,7 @@ class RowCheck:
             if not absent:
                 differences.pop(job.name, None)
             if equal:
-                self.outcomes[job.name] = [sorted(equal)]
+                self.outcomes[job.name] = Observation(readings=dict.fromkeys(sorted(equal), Reading()))
         return True
 
     def _advance(self) -> None:

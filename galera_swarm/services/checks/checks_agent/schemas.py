@@ -55,9 +55,9 @@ class SchemaCheck:
         self._versions: dict[str, Sequence[int]] = {}
 
     @property
-    def groups(self) -> dict[str, list[list[str]]]:
-        """Return the members grouped by their version of each object that differs."""
-        return {" ".join(item): seen.groups for item, seen in self._different.items()}
+    def different(self) -> dict[str, Observation]:
+        """Return the objects that differ, by their names in the report."""
+        return {" ".join(item): seen for item, seen in sorted(self._different.items())}
 
     def compare(self, members: Mapping[str, Connection]) -> list[str]:
         """Returns the tables that DDL has created or changed, on any member, since the last comparison."""
@@ -75,7 +75,7 @@ class SchemaCheck:
         # A member that has not been compared before gives no hint of what has changed.
         pairs = [(old, versions[name]) for name, old in self._versions.items() if name in members]
         touched = [name for at, name in enumerate(tables) if not all(has(old, new[at]) for old, new in pairs)]
-        differences = {" ".join(item): minority(seen) for item, seen in sorted(self._different.items())}
+        differences = {name: minority(seen) for name, seen in self.different.items()}
         self.result = Compared(time=begun, members=list(members), differences=differences)
         self._remember_absences(members.keys(), touched)
         self._versions = {name: array("q", sorted(values)) for name, values in versions.items()}

@@ -25,6 +25,8 @@ _RANGE_SECONDS = 0.2
 _FIRST_ROWS, _MOST_ROWS = 100, 5000
 _STATEMENT_BYTES = 1 << 20
 _ATTEMPTS = 20
+#: A client may hold a row for this long, as in a migration's backfill, before the copy gives up.
+_LOCKED_SECONDS, _LOCKED = 100, 1205
 #: The copy never waits for a lock on the writer, so it is never part of a client's deadlock.
 _LOCKING = "SET STATEMENT max_statement_time = 1 FOR {} LOCK IN SHARE MODE NOWAIT"
 #: The server ends the locks of an agent that hangs.
@@ -41,6 +43,10 @@ _TRIGGERS = """SELECT 1 FROM information_schema.triggers
 
 #: Opens a session with `checksums.SESSION`, which ends with the stack.
 Connect = Callable[[ExitStack], Connection]
+
+
+class CopyError(MySQLError):
+    """Trying again cannot help."""
 
 
 def can_copy(writer: Connection, name: str) -> bool:
@@ -64,16 +70,17 @@ def copy_table(name: str, writer: Connect, target: Connect, kept: str) -> None:
         empty = f"SELECT {_names(table)} FROM {name} LIMIT 0"
         rows(local := target(sessions), _LOCALLY)
         rows(local, f"CREATE TABLE {kept} ENGINE = InnoDB {empty}")
-    rest, failures = ("", _FIRST_ROWS), 0
+    rest, failures, progressed = ("", _FIRST_ROWS), 0, time.monotonic()
     while True:
         try:
             with ExitStack() as sessions:
                 copy = _Copy(table, kept, writer(sessions), target(sessions), target(sessions))
                 for reached in copy.ranges(*rest):
-                    rest, failures = reached, 0
-        except MySQLError:
-            rest, failures = (rest[0], rest[1] // 2 + 1), failures + 1
-            if failures == _ATTEMPTS:
+                    rest, failures, progressed = reached, 0, time.monotonic()
+        except MySQLError as exc:
+            is_locked = exc.args[0] == _LOCKED and time.monotonic() - progressed < _LOCKED_SECONDS
+            rest, failures = (rest[0], rest[1] // 2 + 1), failures + (not is_locked)
+            if failures == _ATTEMPTS or isinstance(exc, CopyError):
                 raise
             time.sleep(_RANGE_SECONDS)
         else:
@@ -116,6 +123,8 @@ class _Copy:
         table, names = self.table, _names(self.table)
         source, checksum = f"FROM {table.name} WHERE {condition}", f"{table.query} WHERE {condition}"
         values = ", ".join(map(_literal, _stored(table)))
+        if rows(self.writer, f"SELECT 1 {source} LIMIT 1 OFFSET {2 * _MOST_ROWS}"):
+            raise CopyError(0, "no key splits the table, and locking it would stop its writes")
         rows(self.writer, "BEGIN")
         wanted = rows(self.writer, _LOCKING.format(checksum))
         # A row beyond max_allowed_packet is NULL here, so its INSERT fails.
@@ -124,8 +133,9 @@ class _Copy:
         rows(self.local, "BEGIN")
         rows(self.local, f"INSERT INTO {self.kept} SELECT {names} {source}")
         rows(self.local, f"DELETE {source}")
-        # From here, the target's own locks hold later commits back. DDL may have ended the writer's before.
-        is_locked = rows(self.writer, "SELECT @@in_transaction") == [(1,)]
+        # From here, the target's own locks hold later commits back. Before, DDL may have ended the writer's
+        # locks, or another member may have become the writer, whose commits they do not stop.
+        is_locked = rows(self.writer, "SELECT @@in_transaction AND @@read_only IN ('0', 'OFF')") == [(1,)]
         rows(self.writer, "ROLLBACK")
         for batch in _batches(f"({row or ''})" for (row,) in found):
             rows(self.local, f"INSERT INTO {table.name} ({names}) VALUES {batch}")

@@ -4,9 +4,11 @@ import pytest
 
 from galera_swarm.services.agent_common.orders import ORDERS_ROW, Orders, parse_orders
 from galera_swarm.services.checks.checks_agent import repairer
-from galera_swarm.services.checks.checks_agent.origin import Count, origin
+from galera_swarm.services.checks.checks_agent.checksums import Reading
+from galera_swarm.services.checks.checks_agent.origin import Count, has_lost_rows, origin
 from galera_swarm.services.checks.checks_agent.repairer import Repairer
 from galera_swarm.services.checks.checks_agent.samples import Sample
+from galera_swarm.services.checks.checks_agent.verdict import Observation
 from tests.unit.services.checks.fakes import FakeMember
 
 ROWS, VIEW = "rows of table `d`.`t`", "view `d`.`v`"
@@ -25,8 +27,39 @@ BEFORE = Count(term=1, writer="a", leads={"b": (0, 0), "c": (5, 7)})
     ],
 )
 def test_the_writer_answered_if_it_stayed_and_no_member_ran_ddl_alone(term, leads, answered):
-    assert origin(BEFORE, Count(term=term, writer="a", leads=leads)) == answered
-    assert origin(None, Count(term=term, writer="a", leads=leads)) == ""
+    assert origin(BEFORE, Count(term=term, writer="a", leads=leads)).writer == answered
+    assert origin(None, Count(term=term, writer="a", leads=leads)).writer == ""
+
+
+@pytest.mark.parametrize(
+    ("lead", "name", "lacking", "right"),
+    [
+        (0, "table t", "", "a"),
+        (-1, "table t", "", ""),  # a rolling schema upgrade that has begun on the writer
+        (-1, VIEW, "bc", ""),
+        (-1, VIEW, "a", "a"),
+        (-1, "table t", "bc", "a"),
+    ],
+)
+def test_a_definition_that_an_operator_may_be_spreading_is_left_alone(lead, name, lacking, right):
+    found = origin(BEFORE, Count(term=1, writer="a", leads={"b": (lead, lead)}))
+    assert found.of_definition(name, list(lacking)) == right
+
+
+@pytest.mark.parametrize(
+    ("sums", "counts", "is_lost"),
+    [
+        ("xyy", (2, 3, 3), True),
+        ("xyy", (3, 3, 3), False),
+        ("xyy", (3, 0, 0), False),
+        ("xyz", (2, 3, 3), False),
+    ],
+)
+def test_rows_that_only_the_writer_lacks_are_not_deleted_elsewhere(sums, counts, is_lost):
+    readings = {
+        n: Reading(checksum=sum_, rows=count) for n, sum_, count in zip("abc", sums, counts, strict=True)
+    }
+    assert has_lost_rows("a", Observation(readings=readings)) == is_lost
 
 
 class FakeCluster:
@@ -132,11 +165,15 @@ def test_attempts_are_limited_and_the_member_stays_out(cluster):
     assert cluster.agent.known == {ROWS: (["c"], "a is right, but the repair has failed")}
 
 
-def test_a_resync_that_the_member_declines_is_reported(cluster):
-    cluster.is_copyable = False
-    cluster.turn(ROWS, "ab", "c", origin="a")
+def test_a_declined_resync_is_reported_holds_up_no_copy_and_is_ordered_again(cluster):
+    cluster.turn(VIEW, "bc", "a", origin="a")
     cluster.now += 121
-    assert "c has not begun its resync" in cluster.agent.known[ROWS][1]
+    cluster.turn(ROWS, "a", "b", "c", origin="a")
+    assert "b has not begun its resync" in cluster.agent.known[VIEW][1]
+    assert len(cluster.copies) == 2
+    cluster.ids["b"] = "b2"
+    cluster.turn(ROWS, "abc")
+    assert cluster.turn(VIEW, "bc", "a").resync == "b2"
 
 
 def test_an_absent_member_stays_wrong_until_it_is_compared(cluster):
