@@ -75,16 +75,25 @@ def without_docstrings(source: str) -> str:
     return "\n".join(lines)
 
 
+_INDENT = re.compile(r"\A(    )+")
+
+
 def _python(text: str) -> str:
+    """Also indent with tabs, since a Docker config holds at most 500 KiB."""
     source = without_docstrings(text)
     lines = source.split("\n")
-    blank = set()
+    blank, indented, last_row = set(), set(), 0
     for token in tokenize.generate_tokens(io.StringIO(source).readline):
         row, column = token.start
         if token.type == tokenize.COMMENT:
             lines[row - 1] = lines[row - 1][:column].rstrip()
         elif token.type == tokenize.NL and not lines[row - 1].strip():
             blank.add(row)
+        if row > last_row:  # Otherwise the line may begin within a string.
+            indented.add(row)
+        last_row = max(last_row, token.end[0])
+    for row in indented & {*range(len(lines) + 1)}:
+        lines[row - 1] = _INDENT.sub(lambda spaces: "\t" * (len(spaces[0]) // 4), lines[row - 1])
     return "\n".join(line for row, line in enumerate(lines, 1) if row not in blank) or "\n"
 
 

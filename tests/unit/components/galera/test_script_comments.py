@@ -117,8 +117,9 @@ def test_perl_keeps_what_only_looks_like_a_comment() -> None:
     [
         ("a.py", "# it's\n\nx = ' # a'  # b\n", "x = ' # a'\n"),
         ("a.py", 'x = """\n# a\n\n"""\n', 'x = """\n# a\n\n"""\n'),
-        ("a.py", "x = [\n    1,  # a\n    # b\n\n]\n", "x = [\n    1,\n]\n"),
-        ("a.py", 'async def f():\n    """One.\n\n    Two.\n    """\n', 'async def f():\n    ""\n'),
+        ("a.py", "x = [\n    1,  # a\n    # b\n\n]\n", "x = [\n\t1,\n]\n"),
+        ("a.py", 'if x:\n    f"""\n    {x}\n    a"""\n    y\n', 'if x:\n\tf"""\n    {x}\n    a"""\n\ty\n'),
+        ("a.py", 'async def f():\n    """One.\n\n    Two.\n    """\n', 'async def f():\n\t""\n'),
         ("a.py", "# a\n", "\n"),
         ("a.sql", "-- it's\n--\nSELECT 1\n  -- a\n--1, ' -- b';\n", "SELECT 1\n--1, ' -- b';\n"),
     ],
