@@ -11,6 +11,7 @@
 # The member's scripts keep these files in their container, which are read through /proc/PID/member_notes:
 #   was_primary   exists once the server has joined; until then (crash recovery, SST) it is never killed
 #   serves        the last health poll, as TIME HEALTH REASON; read into `polled` and `answer`
+#   memory_short  empty while the member's guard finds memory to spare; earlier releases may lack it
 #   phase         what the member does, such as `stopping`
 #   step_down     exists if the member has asked for a restart of its server
 #
@@ -63,6 +64,7 @@ sample_server() { # PID
   faults=${stat[11]}
   [[ ! -f $place/$member_notes/serves ]] || { read -r -n 200 polled _ answer <"$place/$member_notes/serves"; } 2>/dev/null
   read -r samples work_before faults_before polled_before <<<"${watched[$1]:-}"
+  ! has_spare_memory "$place" || answer=""
   if [[ -z $samples || ($polled != "$polled_before" && $answer != 'no answer over SQL'*) ]] || stops_from_swap "$place"; then
     watched[$1]="0 0 $faults $polled"
     return
@@ -78,6 +80,10 @@ sample_server() { # PID
     unset "watched[$1]"
   fi
 }
+
+# Answers to clients without TLS count as no work, since /proc/PID/io omits send and recv. So a server that is only
+# too busy for the polls must be told apart. A new poll, even a failed one, shows that the member's guard can run too.
+has_spare_memory() { [[ -f $1/$member_notes/memory_short && ! -s $1/$member_notes/memory_short ]]; } # SERVER_DIRECTORY
 
 # A shutdown reads its pages back from swap only to free them, so it progresses by faults alone. The member kills one
 # that stands still (kill_when_idle).

@@ -26,12 +26,16 @@ class FakeServer:
     swapped: int = 0
     phase: str = "joining"
     steps_down: bool = False
+    memory_short: str | None = "yes"
 
 
 CASES = {
     "thrashing": (FakeServer(), True),
     "thrashing with starved scripts": (FakeServer(poll=""), True),
     "thrashing for a short time": (FakeServer(samples=10), False),
+    "thrashing in an earlier release": (FakeServer(memory_short=None), True),
+    "thrashing before the guard has noticed": (FakeServer(memory_short="", poll=""), True),
+    "too busy for polls, with memory to spare": (FakeServer(memory_short="", swapped=400, samples=60), False),
     "paging, and answering": (FakeServer(poll="Synced"), False),
     "paging, and answering without quorum": (FakeServer(poll="cluster status non-Primary"), False),
     "silent for lack of CPU": (FakeServer(faults=1, samples=60), False),
@@ -61,6 +65,8 @@ def test_only_a_thrashing_server_is_killed(server: FakeServer, is_killed: bool, 
     (notes / "serves").write_text("0 yes Synced\n")
     (notes / "phase").write_text(f"{server.phase}\n")
     (tmp_path / "7/status").write_text(f"RssAnon:\t  5000 kB\nVmSwap:\t  {server.swapped} kB\n")
+    if server.memory_short is not None:
+        (notes / "memory_short").write_text(server.memory_short)
     if server.steps_down:
         (notes / "step_down").touch()
     if server.has_joined:
