@@ -19,7 +19,9 @@
 # `applying` (the peers that are not stalled; survey_peers sets it).
 # The file `gives` names this donor's joiner. record_stall 404 makes the load balancers send no new sessions.
 
-readonly max_queued_behind_lock=1000000
+# Galera sizes its queue at the start, from the free memory without the page cache (gcs_create in gcs.cpp). A
+# full queue blocks the thread that receives, so this limit must fit into a small one.
+readonly max_queued_behind_lock=250000
 # This is Galera's gcs.fc_limit while a lock is held. It is higher than the limit above, which must be reached
 # first. The agents recognise such a member by this value (services/agent_common/locks.py).
 readonly relaxed_flow_limit=2000001
@@ -85,7 +87,8 @@ find_exceeded_limit() {
 }
 
 # The server does not show who holds the lock. Closing all sessions costs less than the restart that would
-# follow. This is `may_be_killed` for SHOW PROCESSLIST, which also works on a full disk.
+# follow. SHOW PROCESSLIST also works on a full disk. DDL that waits for its turn is already replicated: KILL
+# would cancel it on this member alone.
 kill_lock_holders() { # [REASON]
     record_incident "Closed this member's client sessions ${1:-to unblock the cluster}"
     as_supervisor "$(as_supervisor 'SHOW PROCESSLIST' |

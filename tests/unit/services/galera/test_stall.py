@@ -201,8 +201,8 @@ def test_a_stall_stays_recorded_until_ddl_runs_or_the_position_advances(
     ("samples", "flow", "others", "facts", "done"),
     [
         (LOCKED * 5, "pausing", [AHEAD, AHEAD], {}, f"{TOLERATED}, 5: sessions, 6: sessions, 7: 503"),
-        (LOCKED * 5, "free", [AHEAD], {"queue": "1000001"}, "2: sessions because over 1000000"),
-        (HANGS * 3, "free", [AHEAD], GLOBAL_LOCK | {"queue": "1000001"}, "2: sessions because over 1000000"),
+        (LOCKED * 5, "free", [AHEAD], {"queue": "250001"}, "2: sessions because over 250000"),
+        (HANGS * 3, "free", [AHEAD], GLOBAL_LOCK | {"queue": "250001"}, "2: sessions because over 250000"),
         (
             LOCKED * 5,
             "free",
