@@ -18,8 +18,8 @@ INSIDE = "/opt/galera-swarm"
 PROGRAM = f"{INSIDE}.sh"
 #: Only a last resort: a member itself kills a shutdown that makes no progress.
 STOP_GRACE = "6h"
-#: Lets the supervisor, and the script that ends sessions for memory, run before busy sessions do. The server,
-#: which does not run as root, does not have it.
+#: Lets the supervisor, and the server's thread that ends sessions for memory, run before busy sessions do.
+#: The server, which does not run as root, does not have it.
 CAPABILITIES = ("CAP_SYS_NICE",)
 #: Directories with a flavor's own scripts, which override MariaDB's.
 _FLAVOR_DIRECTORIES: Mapping[Name, tuple[str, ...]] = {"mariadb": (), "percona-xtradb-cluster": ("percona",)}

@@ -292,7 +292,10 @@ MODULES = (
     Module("galera_service/deadlocks", 3, 40, _members("supervision/stall", "supervision/activity")),
     Module("galera_service/applications", 5, 10, _members("supervision/stall", "supervision/locks")),
     Module(
-        "galera_service/memory", 5, 15, f"{_members('supervision/memory')} components/host/shell/thrashing.sh"
+        "galera_service/memory",
+        5,
+        15,
+        f"{_supervisor('memory', 'priority')} components/host/shell/thrashing.sh",
     ),
     Module("galera_service/resources", 3, 15, _members("supervision/resources")),
     Module("galera_service/frameworks", 4, 32, "docs/how-to/connect.md tests/e2e/galera_service/frameworks/"),

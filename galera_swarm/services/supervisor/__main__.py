@@ -22,7 +22,10 @@ from galera_swarm.services.supervisor import health_port, sql
 from galera_swarm.services.supervisor.balancers import Balancers
 from galera_swarm.services.supervisor.drain import Drains
 from galera_swarm.services.supervisor.log import ErrorLog
+from galera_swarm.services.supervisor.memory_guard import GuardSession, MemoryGuard
+from galera_swarm.services.supervisor.memory_readings import Kernel
 from galera_swarm.services.supervisor.metrics import metrics
+from galera_swarm.services.supervisor.priority import set_user_keeping_nice
 from galera_swarm.services.supervisor.repair import Repair
 from galera_swarm.services.supervisor.role import SOON, WriterRole
 from galera_swarm.services.supervisor.routes import Routes
@@ -74,6 +77,8 @@ async def supervise(
     )
     if policy.is_enforced:
         _repeat("follow a repair", Repair(files, connect(seconds=5), drains.close_readers).follow_orders, 1)
+    guard = GuardSession(sql.Session(str(socket), logins[-1:], seconds=10), connect(seconds=10))
+    _repeat("guard the memory", MemoryGuard(files, guard, Kernel(), time.monotonic).watch, 0.2)
     headers = {"Member": files.name, "Segment": environment.get("GALERA_SEGMENT", "")}
     async with await health_port.listen(
         routes.answer, {name: text for name, text in headers.items() if text}
@@ -88,7 +93,7 @@ def _become_mysql() -> None:
     user = pwd.getpwnam("mysql")
     os.setgroups([])
     os.setgid(user.pw_gid)
-    os.setuid(user.pw_uid)
+    set_user_keeping_nice(user.pw_uid)
 
 
 def _repeat(doing: str, task: Callable[[], None], seconds: float) -> None:

@@ -1,13 +1,14 @@
 """Finds and closes clients' sessions. A condition is SQL on `information_schema.processlist`."""
 
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
 
 from galera_swarm.services.agent_common.login import AGENT_USER
 from galera_swarm.services.supervisor.log import say
+from galera_swarm.services.supervisor.memory_rules import Census, Listed
 from galera_swarm.services.supervisor.sql import Session, SqlError, is_refusal
 
 #: Only our own programs use the socket and the loopback address.
@@ -17,6 +18,17 @@ REPLICAS = "command LIKE 'Binlog Dump%'"
 APPLICATIONS = f"{CLIENTS} AND user <> '{AGENT_USER}' AND NOT {REPLICAS}"
 #: DDL that waits for its turn is already replicated: KILL would cancel it on this member alone.
 _MAY_BE_KILLED = "IFNULL(state, '') NOT LIKE '%isolation'"
+_OWN_ACCOUNTS = (
+    "'system user', 'event_scheduler', 'unauthenticated user', 'mysql', 'swarm_monitoring',"
+    f" '{AGENT_USER}', 'galera_swarm_monitor', 'galera_swarm_upgrade'"
+)
+_CENSUS = (
+    "SET STATEMENT max_statement_time = 0 FOR SELECT id, tid, user, memory_used DIV 1024, command = 'Killed',"
+    f" user NOT IN ({_OWN_ACCOUNTS}) AND id <> CONNECTION_ID() AND NOT {REPLICAS} AND {_MAY_BE_KILLED},"
+    " id = CONNECTION_ID() AND @@thread_handling = 'one-thread-per-connection',"
+    " (SELECT SUM(free_buffers) * @@innodb_page_size DIV 1024"
+    " FROM information_schema.innodb_buffer_pool_stats) FROM information_schema.processlist"
+)
 _CLOSE_IDLE = Path(__file__).with_name("close_idle.sql").read_text("utf-8")
 
 
@@ -37,13 +49,17 @@ def find(session: Session, condition: str) -> dict[int, str]:
     return {row[0]: row[1] for row in session.rows(query)}
 
 
-def kill(session: Session, ids: Iterable[int]) -> None:
+def kill(session: Session, ids: Iterable[int]) -> set[int]:
+    """Return the ids that the server has refused."""
+    refused = set()
     for id_ in ids:
         try:
             session.rows(f"KILL CONNECTION {id_}")
         except SqlError as exc:
             if not is_refusal(exc):  # It has ended by itself, or runs DDL.
                 raise
+            refused.add(id_)
+    return refused
 
 
 def last_id(session: Session) -> int:
@@ -58,6 +74,12 @@ class Flavor(Protocol):
         is_urgent: they are a former writer's, which are cut after 5 s.
         """
 
+    def census(self, session: Session) -> Census | None:
+        """Return the memory of each session, or None if this kind of server does not list it."""
+
+    def kill_all(self, session: Session, ids: Sequence[int]) -> set[int]:
+        """Kill sessions as fast as possible, and return the ids that the server has refused."""
+
 
 class MariaDb:
     """Closes sessions from within the server, so that no delay separates the last check from the KILL."""
@@ -69,6 +91,23 @@ class MariaDb:
         )
         statement = _CLOSE_IDLE.format(condition=condition, careful_seconds=3 if is_urgent else 12)
         return int(session.rows(statement)[0][0])
+
+    def census(self, session: Session) -> Census | None:
+        rows = session.rows(_CENSUS)
+        listed = [
+            Listed(id=id_, thread=thread, account=user, counted=size, may_end=may_end, is_killed=is_killed)
+            for id_, thread, user, size, is_killed, may_end, *_ in rows
+        ]
+        return Census(listed, int(rows[0][7]), next((row[1] for row in rows if row[6]), 0))
+
+    def kill_all(self, session: Session, ids: Sequence[int]) -> set[int]:
+        kills = "".join(f"SET id = {id_}; KILL CONNECTION id; " for id_ in ids)
+        ((refused,),) = session.rows(
+            "BEGIN NOT ATOMIC DECLARE id BIGINT; DECLARE refused TEXT DEFAULT '';"
+            " DECLARE CONTINUE HANDLER FOR SQLEXCEPTION SET refused = CONCAT(refused, ' ', id);"
+            f" {kills}SELECT refused; END"
+        )
+        return set(map(int, refused.split()))
 
 
 class Percona:
@@ -86,13 +125,23 @@ class Percona:
                     return 0
         return len(find(session, condition))
 
+    def census(self, session: Session) -> Census | None:  # noqa: ARG002 -- its process list has no sizes
+        return None
+
+    def kill_all(self, session: Session, ids: Sequence[int]) -> set[int]:
+        return kill(session, ids)
+
+
+def flavor_of(session: Session) -> Flavor:
+    return MariaDb() if "MariaDB" in session.rows("SELECT VERSION()")[0][0] else Percona()
+
 
 def close_between_transactions(session: Session, condition: str, *, is_urgent: bool) -> None:
     """Close clients' sessions without failing a write, and log it if some remain."""
     remaining: int | str = "unknown"
     with suppress(SqlError):
-        is_mariadb = "MariaDB" in session.rows("SELECT VERSION()")[0][0]
-        flavor: Flavor = MariaDb() if is_mariadb else Percona()
-        remaining = flavor.close_idle(session, f"({condition}) AND {CLIENTS}", is_urgent=is_urgent)
+        remaining = flavor_of(session).close_idle(
+            session, f"({condition}) AND {CLIENTS}", is_urgent=is_urgent
+        )
     if remaining:
         say(f"Sessions that were never idle between transactions and remain open: {remaining}")

@@ -110,6 +110,35 @@ def test_a_retried_job_loses_its_sessions_and_nobody_else_does(members: Members,
     ledger.verify(1)
 
 
+@pytest.mark.parametrize("statements", [1, 4])
+def test_a_burst_of_sessions_that_fit_loses_none(members: Members, statements: int) -> None:
+    """After a failover, a whole pool takes the 4 MB that the sizing grants each connection."""
+    count = 85
+    pool = [Connection(host=members.address(1), user=ACCOUNT, password="word") for _ in range(count)]
+    limit = used_mb(members) + count * 4 + 160  # The reserve takes about 75 MB.
+    limit_memory(members, 1, limit)
+    try:
+        for number in range(statements):
+            for session in pool:
+                session.query(f"SET @v{number} = REPEAT('x', {(4 << 20) // statements})")
+        print(f"{used_mb(members)} of {limit} MB in use")
+        for session in pool:
+            session.ping(reconnect=False)
+    finally:
+        for session in pool:
+            session.close()
+        eventually("free memory", lambda: used_mb(members) < LIMIT_MB - 140)
+        limit_memory(members, 1, LIMIT_MB)
+    assert not incident(members).code
+
+
+def test_the_guard_outranks_clients_with_one_capability(members: Members) -> None:
+    ((thread,),) = members.sql(1, hungry_jobs.GUARD_SESSION.replace("SELECT 1", "SELECT tid"))
+    assert members.inside(1, f"cut -d ' ' -f 19 /proc/{thread}/task/{thread}/stat") == "-20"
+    supervisor = members.inside(1, f"cat /proc/$(($(cat {RUN_DIR}/job-run_supervisor)))/task/*/status")
+    assert set(re.findall(r"Cap(?:Prm|Eff):\s0*(\w+)", supervisor)) == {"800000"}  # CAP_SYS_NICE
+
+
 def test_an_idle_session_answers_for_its_memory_table(members: Members) -> None:
     """The guard renews its baseline before another session takes the last memory."""
     hoarder = Connection(host=members.address(1), user=ACCOUNT, password="word", database=ACCOUNT)

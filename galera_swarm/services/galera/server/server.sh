@@ -270,7 +270,7 @@ start_server() { # ADDRESS START_POSITION OPTION...
     rm -f "$run_dir/died_at"
     chown mysql: "$log_file"
     # By default, glibc learns to keep freed blocks of up to 32 MiB, so ending a session might free nothing
-    # (memory.sh).
+    # (services/supervisor/memory_guard.py).
     (open_server_fifo; export MALLOC_MMAP_THRESHOLD_=$((4 << 20)) MALLOC_TRIM_THRESHOLD_=$((8 << 20)) &&
         become_mysql "$server" --defaults-file="$run_dir/my.cnf" --wsrep-cluster-address="gcomm://$address" \
             --wsrep-node-address="$node_address" "${options[@]}") &

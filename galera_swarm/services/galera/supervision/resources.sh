@@ -57,9 +57,20 @@ distrust_skipped_ddl() {
     write_grastate "$null_uuid" -1 0
 }
 
+# The kernel or the service galera-swarm-priority may kill the server. The container then stays, to keep the
+# report. Call this after the server has exited. The supervisor writes memory_short.
+record_memory_kill() {
+    local text
+    [[ $server_status == 137 && -s $run_dir/memory_short && ! -e $run_dir/step_down ]] || return 0
+    TZ=UTC printf -v text '%(%F %T)T UTC: The server was killed while memory was short, and restarted' -1
+    note "$run_dir/incident" "$text [v1 memory-killed]"
+    report memory-killed "$text"
+    : >"$run_dir/step_down"
+}
+
 job_restart_loop() {
     while kill -0 "$server_pid" 2>/dev/null; do
-        start_missing_jobs "${member_jobs[@]}" watch_server watch_donor_transfers guard_memory follow_peers
+        start_missing_jobs "${member_jobs[@]}" watch_server watch_donor_transfers follow_peers
         pause 1
     done
 }

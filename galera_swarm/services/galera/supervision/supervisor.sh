@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Starts the supervisor (services/supervisor), which answers the health port and keeps the writer role, and
-# asks it to drain the clients. It writes these files:
+# Starts the supervisor (services/supervisor), which answers the health port, keeps the writer role and guards
+# the memory, and asks it to drain the clients. It writes these files:
 #   claim_file   exists while this member is the writer
 #   drain_file   exists while this member turns clients away before a stop or a backup
 
