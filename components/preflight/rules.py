@@ -15,8 +15,8 @@ from components.host.plan import DATA_ROOT, Feature
 from components.preflight.contact import SUPPORTED_SYSTEMS, Contact
 from components.preflight.finding import Finding
 from galera_swarm.settings import Settings
+from galera_swarm.settings.memory import SYSTEM_MB
 from galera_swarm.settings.ports import OpenPort
-from galera_swarm.settings.sizing import SYSTEM_MB
 from providers.existing import UNINSTALL
 from providers.existing.mounts import ENCRYPTED_MOUNTS, HOW_TO_MOUNT
 

@@ -78,6 +78,7 @@ def load(
         unaware=datacenters.runs_unaware(deployed),  # whether no member has a datacenter's Galera segment
         privileges=site_privileges.deployed(deployed),  # those of WordPress's database account
         fixed=sizing.runs_fixed(deployed),  # whether `database.autoSize` is off
+        sizes=sizing.running_sizes(deployed),
         fast=failure_detection.runs_fast(deployed),  # whether `database.failureDetection` is `fast`
         in_group=spread.deployed(deployed),
         bootstrapped=running.is_bootstrapped(deployed),

@@ -43,6 +43,7 @@ def parse(
     records: existing.Records | None = None,
     unaware: bool = False,
     fixed: bool = False,
+    sizes: tuple[int, int] = (0, 0),
     fast: bool = False,
     bootstrapped: bool = False,
     privileges: Sequence[str] = (),
@@ -61,6 +62,7 @@ def parse(
     existing servers, WordPress's `privileges`, and whether members run without segments (`unaware`) or
     derived sizes (`fixed`), or with `fast` failure detection, and whether the cluster is `bootstrapped`.
     in_group: whether each ordered server is in a placement group (`spread.py`).
+    sizes: the members' buffer pool and connection limit (`sizing.py`).
     ports: who publishes the SQL ports (`writers.py`).
     """
     given, encrypted = _plain_values(raw)
@@ -70,7 +72,7 @@ def parse(
     config = existing.in_order(spread.settled(shape.config, in_group or {}), records or {})
     config, kept = running.kept(writers.settled(config, ports), images or {})
     config, without_tls = default_tls.settled(running.kept_in_place(config, prometheus), tls)
-    config = sizing.kept(datacenters.kept(config, unaware=unaware), fixed=fixed)
+    config = sizing.kept(datacenters.kept(config, unaware=unaware), fixed=fixed, sizes=sizes)
     config = failure_detection.kept(config, fast=fast)
     config = site_privileges.kept(config, privileges)
     context = checks.Context(

@@ -8,15 +8,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from galera_swarm.settings import catalogue
+from galera_swarm.services.supervisor.memory_budget import CONNECTION_MB
+from galera_swarm.settings import catalogue, changes
 from galera_swarm.settings.default_tls import member_environments
-from galera_swarm.settings.model import StackConfig, buffer_pool_mb, carriers
+from galera_swarm.settings.memory import budget
+from galera_swarm.settings.model import BUFFER_POOL_STEP_MB, StackConfig, buffer_pool_mb, carriers
 from galera_swarm.settings.model.servers import Server
 
-#: What the system, Docker and the SSH session take of a server, in MB.
-SYSTEM_MB: Final = 384
-#: Stack, network, sort, join and read buffers of a busy connection, in MB.
-CONNECTION_MB: Final = 4
 #: MariaDB's default, and the limit of a stack without `database.autoSize`.
 FIXED_CONNECTIONS: Final = 151
 #: Variables for the files that a member allocates at its start.
@@ -46,10 +44,12 @@ def ordered_hardware(config: StackConfig, server: Server) -> Hardware:
 def environment(config: StackConfig, measured: Mapping[str, Hardware] | None = None) -> dict[str, str]:
     """Return the variables for services/galera/server/flavor.sh. `measured` describes existing servers."""
     database, measured = config.database, measured or {}
-    pool = buffer_pool_mb(config, {name: hardware.memory_mb for name, hardware in measured.items()})
+    memory = {name: hardware.memory_mb for name, hardware in measured.items()}
+    pool = buffer_pool_mb(config, memory)
     sizes = {"GALERA_BUFFER_POOL_MB": pool, "GALERA_MAX_CONNECTIONS": FIXED_CONNECTIONS}
     if database.auto_size is not False:
-        sizes |= _derived(config, pool, measured)
+        pool, connections = _within_budget(config, pool, memory)
+        sizes = {"GALERA_BUFFER_POOL_MB": pool} | _derived(config, pool, connections, measured)
     if database.max_connections:
         sizes["GALERA_MAX_CONNECTIONS"] = database.max_connections
     if database.gcache_mb:
@@ -58,27 +58,41 @@ def environment(config: StackConfig, measured: Mapping[str, Hardware] | None = N
     return {name: str(value) for name, value in sizes.items()}
 
 
-def _derived(config: StackConfig, pool: int, measured: Mapping[str, Hardware]) -> dict[str, int]:
-    """Return the derived sizes.
+def _within_budget(config: StackConfig, pool: int, memory: Mapping[str, int]) -> tuple[int, int]:
+    """Return the buffer pool, of at most `pool`, and the connections.
+
+    Running members keep larger sizes, since clients may use every connection, and enabling a service should
+    restart no member. That ends with another pool, or once the connections would not even fit without our
+    other services and the reserve.
+    """
+    database, found = config.database, budget(config, memory)
+    if not found:
+        return pool, FIXED_CONNECTIONS
+    running_pool, running_connections = database.running_sizes
+    if database.buffer_pool_mb is None:
+        steps = (found.room - min(FIXED_CONNECTIONS * CONNECTION_MB, found.room // 3)) // BUFFER_POOL_STEP_MB
+        pool = min(pool, max(max(1, steps) * BUFFER_POOL_STEP_MB, running_pool * (running_pool <= pool)))
+    connections = (found.room - pool) // CONNECTION_MB
+    if pool == running_pool and running_connections * CONNECTION_MB <= found.alone + found.reserve - pool:
+        connections = max(connections, running_connections)
+    return pool, _between(25, min(connections, max(FIXED_CONNECTIONS, pool // 4)), 2000)
+
+
+def _derived(
+    config: StackConfig, pool: int, connections: int, measured: Mapping[str, Hardware]
+) -> dict[str, int]:
+    """Return the other derived sizes.
 
     They are also bounded by the buffer pool, since a small pool suggests a shared server.
     """
-    database = config.database
     servers = [
         (measured.get(carrier.server.name) or ordered_hardware(config, carrier.server), carrier.members)
         for carrier in carriers(config)
     ]
-    shares = [
-        (hardware.memory_mb - SYSTEM_MB) // members for hardware, members in servers if hardware.memory_mb
-    ]
-    memory = database.memory_mb or min(shares, default=0)
     cores = min((hardware.cores for hardware, _ in servers if hardware.cores), default=0)
     tenth = min(  # of a member's share of the disk
         (hardware.disk_mb // members // 10 for hardware, members in servers if hardware.disk_mb), default=0
     )
-    spare = (memory - pool - database.of_flavor.server_mb) * 3 // 4
-    fitting = spare // CONNECTION_MB if memory else FIXED_CONNECTIONS
-    connections = _between(25, min(fitting, max(FIXED_CONNECTIONS, pool // 4)), 2000)
     return {
         "GALERA_MAX_CONNECTIONS": connections,
         REDO_LOG: _between(96, min(pool, tenth), 2048) if pool > 128 else 96,
@@ -99,8 +113,17 @@ def runs_fixed(resources: Sequence[Mapping[str, Any]]) -> bool:
     return bool(environments) and not any(REDO_LOG in environment for environment in environments)
 
 
-def kept(config: StackConfig, *, fixed: bool) -> StackConfig:
-    """Turn `autoSize` off if the stack runs without it and the configuration does not ask for it."""
-    if not fixed or config.database.auto_size is not None:
-        return config
-    return config.model_copy(update={"database": config.database.model_copy(update={"auto_size": False})})
+def running_sizes(resources: Sequence[Mapping[str, Any]]) -> tuple[int, int]:
+    """Return the buffer pool of a state's members, and their connection limit if it was derived; else 0."""
+    pool, connections = (
+        max((int(found.get(name, 0)) for found in member_environments(resources)), default=0)
+        for name in ("GALERA_BUFFER_POOL_MB", "GALERA_MAX_CONNECTIONS")
+    )
+    return pool, 0 if '"database.maxConnections"' in str(changes.recorded(resources)) else connections
+
+
+def kept(config: StackConfig, *, fixed: bool, sizes: tuple[int, int]) -> StackConfig:
+    """Note the running sizes, and leave `autoSize` off unless the configuration asks for it."""
+    is_off = fixed and config.database.auto_size is None
+    database = config.database.model_copy(update={"auto_size": False} if is_off else {})
+    return config.model_copy(update={"database": database.running_with(sizes)})

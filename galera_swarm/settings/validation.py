@@ -80,6 +80,7 @@ def checked(
         unaware=datacenters.runs_unaware(deployed or ()),
         privileges=site_privileges.deployed(deployed or ()),
         fixed=sizing.runs_fixed(deployed or ()),
+        sizes=sizing.running_sizes(deployed or ()),
         fast=failure_detection.runs_fast(deployed or ()),
         in_group=spread.deployed(deployed or ()),
         bootstrapped=running.is_bootstrapped(deployed or ()),

@@ -8,10 +8,10 @@ from collections.abc import Iterator
 
 from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.checks.images import IMAGE
+from galera_swarm.settings.memory import SYSTEM_MB
 from galera_swarm.settings.model import smallest_memory_mb
 from galera_swarm.settings.model.aerospike import Aerospike
 from galera_swarm.settings.problems import Problem, show
-from galera_swarm.settings.sizing import SYSTEM_MB
 
 #: Limits of Community Edition.
 COMMUNITY_NODES = 8

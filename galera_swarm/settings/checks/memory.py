@@ -5,10 +5,12 @@ A carrier is a server with the number of members that it runs. The gcache is Gal
 
 from collections.abc import Iterator
 
+from galera_swarm.services.supervisor.memory_budget import CONNECTION_MB
 from galera_swarm.settings.checks.check import Check, Context
-from galera_swarm.settings.model import Carrier, StackConfig, buffer_pool_mb, carriers, smallest_memory_mb
+from galera_swarm.settings.memory import SUPERVISION_MB, SYSTEM_MB, budget
+from galera_swarm.settings.model import Carrier, StackConfig, carriers, smallest_memory_mb
 from galera_swarm.settings.problems import Problem, show
-from galera_swarm.settings.sizing import FIXED_CONNECTIONS, SYSTEM_MB, environment, ordered_hardware
+from galera_swarm.settings.sizing import FIXED_CONNECTIONS, Hardware, environment, ordered_hardware
 
 #: The field of a service's section that holds the memory limit of each container.
 _LIMIT = "memory_mb"
@@ -64,43 +66,41 @@ def _limit_of(name: str) -> Check:
     return Check(reads=(name, *_SIZES), find=find)
 
 
-def pool_in_container(context: Context) -> Iterator[Problem]:
-    """Require the buffer pool to leave room for the rest of the database server within its limit."""
-    limit = context.config.database.memory_mb
-    if limit is not None:
-        server, taken = _server(context)
-        why = f"database.memoryMb is {limit}, of which {taken} go to {server} itself"
-        yield from _pool(context, limit - taken, why)
+def pool(context: Context) -> Iterator[Problem]:
+    """Require a newly set buffer pool to stay out of the memory guard's reserve.
+
+    A default pool, or one that may be running, is refused only if the database server itself has no room.
+    Our other services cause no error, since that would keep the default backups off. `connections` warns.
+    """
+    database, found = context.config.database, budget(context.config)
+    size = int(environment(context.config)["GALERA_BUFFER_POOL_MB"])
+    is_new = context.running is not None and database.buffer_pool_mb not in (None, database.running_sizes[0])
+    if found and size > found.alone + (0 if is_new else found.reserve + SUPERVISION_MB):
+        text = f"must be {found.alone} or less: {found.reason}"
+        yield Problem(key="database.bufferPoolMb", value=show(size), text=text)
 
 
-def pool_in_server(context: Context) -> Iterator[Problem]:
-    """Without a memory limit, require the buffer pool to fit into the machine."""
-    tightest = _tightest(context.config)
-    if context.config.database.memory_mb is None and tightest is not None:
-        room, where = tightest
-        program, own = _server(context)
-        why = f"{where}, the system needs {SYSTEM_MB} and {program} itself {own} in each member"
-        yield from _pool(context, room - own, why)
+def connections(context: Context) -> Iterator[Problem]:
+    """Warn before clients are refused by a low derived limit, or lose their sessions to the memory guard.
 
-
-def _server(context: Context) -> tuple[str, int]:
-    """Return the name of the database server, and its idle memory use in MB without the buffer pool."""
-    flavor = context.config.database.of_flavor
-    return flavor.server, flavor.server_mb
-
-
-def _pool(context: Context, most: int, why: str) -> Iterator[Problem]:
-    pool = buffer_pool_mb(context.config)
-    if pool > most:
-        text = f"must be {most} or less: {why}"
-        yield Problem(key="database.bufferPoolMb", value=show(pool), text=text)
-
-
-def few_connections(context: Context) -> Iterator[Problem]:
-    """Warn if the derived connection limit is below MariaDB's default, before clients are refused."""
-    limit = int(environment(context.config)["GALERA_MAX_CONNECTIONS"])
-    if context.config.database.max_connections is None and limit < FIXED_CONNECTIONS:
+    A limit that the user has set may count on idle connections.
+    """
+    config = context.config
+    measured = {name: int(record.get("memoryMb", 0)) for name, record in context.records.items()}
+    sizes = environment(config, {name: Hardware(memory_mb=memory) for name, memory in measured.items()})
+    size, limit = int(sizes["GALERA_BUFFER_POOL_MB"]), int(sizes["GALERA_MAX_CONNECTIONS"])
+    found, is_derived = budget(config, measured), config.database.max_connections is None
+    fitting = max(0, found.room - size) // CONNECTION_MB if found else limit
+    if fitting < (limit if is_derived else 1):
+        text = (
+            f"is {limit}, but only {fitting} busy connections fit beside a buffer pool of {size} MB and the"
+            " other services, so sessions may be ended; lower database.bufferPoolMb, or add memory"
+        )
+    elif is_derived and limit < FIXED_CONNECTIONS:
         text = f"defaults to only {limit} beside this buffer pool; set it, or lower database.bufferPoolMb"
+    else:
+        return
+    if not any(pool(context)):
         yield Problem(key="database.maxConnections", text=text, severity="warning")
 
 
@@ -122,11 +122,8 @@ def write_cache(context: Context) -> Iterator[Problem]:
 CHECKS = (
     Check(reads=("database.memoryMb", *_SIZES), find=container),
     *(_limit_of(name) for name, service in StackConfig().services.items() if hasattr(service, _LIMIT)),
-    Check(reads=("database.memoryMb", "database.bufferPoolMb", "database.flavor"), find=pool_in_container),
-    Check(
-        reads=("database.memoryMb", "database.bufferPoolMb", "database.flavor", *_SIZES), find=pool_in_server
-    ),
-    Check(reads=("database", "servers", "host.dataDisk"), find=few_connections),
+    Check(reads=("database.memoryMb", "database.bufferPoolMb", "database.flavor", *_SIZES), find=pool),
+    Check(reads=("database", "servers", "host.dataDisk"), find=connections),
     Check(
         reads=("database.gcacheMb", "servers.disks", "host.dataDisk.filesystem", *_SIZES), find=write_cache
     ),

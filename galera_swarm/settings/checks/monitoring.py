@@ -9,10 +9,10 @@ from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.checks.cloud import is_loopback
 from galera_swarm.settings.checks.receivers import LOOPBACK
 from galera_swarm.settings.checks.sharing import MEMBERS
+from galera_swarm.settings.memory import SYSTEM_MB
 from galera_swarm.settings.model import monitoring_place
 from galera_swarm.settings.model.monitoring import ACCOUNT
 from galera_swarm.settings.problems import Problem, show
-from galera_swarm.settings.sizing import SYSTEM_MB
 from galera_swarm.stack_yaml.limits import LimitedLoader, LimitError
 
 #: The limit of bcrypt, which Prometheus uses for passwords.

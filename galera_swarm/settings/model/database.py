@@ -1,6 +1,6 @@
 """Section `database`: the Galera cluster, its databases and its users."""
 
-from typing import Annotated, Literal
+from typing import Annotated, Literal, Self
 
 from pydantic import AfterValidator, Field, SecretStr
 
@@ -167,7 +167,7 @@ class Database(Section):
 
     buffer_pool_mb: Annotated[int, Field(ge=16, le=524288)] | None = None
     """InnoDB buffer pool in MB. Default: half of `memoryMb`, or of the server's memory divided among its
-    members."""
+    members; less if too few connections would fit beside it."""
 
     auto_size: bool | None = None
     """Derive connections, redo log, gcache, appliers and table caches from the smallest server. On for new
@@ -231,6 +231,19 @@ class Database(Section):
 
     sst_method: flavors.SstMethod | None = None
     """SST method. Leave it unset: each flavor supports only one."""
+
+    _running_sizes: tuple[int, int] = (0, 0)
+
+    @property
+    def running_sizes(self) -> tuple[int, int]:
+        """Return the deployed buffer pool and derived connection limit (`settings/sizing.py`)."""
+        return self._running_sizes
+
+    def running_with(self, sizes: tuple[int, int]) -> Self:
+        """Return a copy with these `running_sizes`."""
+        copy = self.model_copy()
+        copy._running_sizes = sizes
+        return copy
 
     def environment(self) -> dict[str, str]:
         """Return the keys that end in my.cnf, as server.sh and flavor.sh in services/galera/server take them.

@@ -136,20 +136,20 @@ REFUSED: Refused = [
         "pool beyond container",
         {"database.memoryMb": 1024, "database.bufferPoolMb": 1024},
         "database.bufferPoolMb",
-        "896 or less",
+        "776 or less",
     ),
-    ("pool beyond server", {"database.bufferPoolMb": 4000}, "database.bufferPoolMb", "3584 or less"),
+    ("pool beyond server", {"database.bufferPoolMb": 4000}, "database.bufferPoolMb", "3288 or less"),
     (
         "pool beyond flavor",
         {"servers.flavor": "C1_1X1X25", "database.bufferPoolMb": 900},
         "database.bufferPoolMb",
-        "512 or less",
+        "312 or less",
     ),
     (
         "pool beyond the smallest server",
         {"servers.memoryMb": 8192, "servers.overrides.db-3.memoryMb": 2048, "database.bufferPoolMb": 4096},
         "database.bufferPoolMb",
-        "1536 or less",
+        "1304 or less",
     ),
     ("consul by a word", {"consul": True}, "consul", "a mapping"),
     # unknown keys
@@ -234,8 +234,11 @@ ACCEPTED: list[tuple[str, dict[str, Any]]] = [
     ("same user from two hosts", {"database.users[1].name": "shop"}),
     ("switched off by a word", {"etcd": {"enabled": False}, "backup": False}),
     ("switched off with what nobody knew", {"backup": {"enabled": False, "hour": 3}}),
-    ("small container", {"database.memoryMb": 256, "database.maxConnections": 25}),
-    ("smallest flavor", {"servers.flavor": "C1_1X1X25", "database.maxConnections": 25}),
+    ("small container", {"database.memoryMb": 384, "database.maxConnections": 25}),
+    (
+        "smallest flavor",
+        {"servers.flavor": "C1_1X1X25", "database.maxConnections": 25, "backup.enabled": False},
+    ),
     ("options of the user", {"database.myCnf": "[mysqld]\nslow_query_log = ON\nwsrep_sync_wait=1\n"}),
 ]
 

@@ -146,7 +146,7 @@ UNFIT: list[tuple[str, dict[str, Any], str, str]] = [
         "pool",
         {**APART, "database.bufferPoolMb": 2048},
         "database.bufferPoolMb",
-        "1536 or less: db-4 has 2048",
+        "1304 or less: db-4 has 2048",
     ),
     ("container", {**APART, "database.memoryMb": 2048}, "database.memoryMb", "1664 or less: db-4 has 2048"),
     (
@@ -159,7 +159,7 @@ UNFIT: list[tuple[str, dict[str, Any], str, str]] = [
         "two pools of half the memory",
         {**TOGETHER, "database.bufferPoolMb": 2048},
         "database.bufferPoolMb",
-        "1728 or less: db-2 has 4096 MB for 2 members",
+        "1560 or less: db-2 has 4096 MB for 2 members",
     ),
     (
         "two containers of half the memory",
@@ -175,9 +175,9 @@ UNFIT: list[tuple[str, dict[str, Any], str, str]] = [
     ),
     (
         "two members on a server that is too small for them",
-        {**TOGETHER, "servers.memoryMb": 1024},
+        {**TOGETHER, "servers.memoryMb": 1024, "database.bufferPoolMb": 256},
         "database.bufferPoolMb",
-        "192 or less",
+        "72 or less",
     ),
 ]
 

@@ -36,9 +36,9 @@ def test_the_manuals_examples() -> None:
         ({"database.autoSize": False}, [2048, 151, 0, 0, 0]),
         ({"servers.flavor": "B1_8X32X100", "database.bufferPoolMb": 128}, [128, 151, 96, 256, 4]),
         ({"servers.flavor": "B1_8X32X100", "servers.disks": [100, 10]}, [16384, 2000, 1024, 1024, 16]),
-        ({"servers.memoryMb": 16384, "servers.overrides.db-2.memoryMb": 2048}, [1024, 96, 1024, 2048, 4]),
+        ({"servers.memoryMb": 16384, "servers.overrides.db-2.memoryMb": 2048}, [512, 78, 512, 1024, 4]),
         ({"servers.flavor": "unheard-of"}, [512, 151, 512, 256, 4]),
-        ({"database.memoryMb": 1024}, [512, 72, 512, 1024, 4]),
+        ({"database.memoryMb": 1024}, [512, 66, 512, 1024, 4]),
         ({"database.maxConnections": 5000, "database.gcacheMb": 64}, [2048, 5000, 2048, 0, 4]),
     ],
 )
@@ -59,9 +59,9 @@ def test_everything_fits(memory: int, cores: int, disk: int) -> None:
 
 
 def test_few_connections_get_a_warning() -> None:
-    (warning,) = sound(spoil({"database.bufferPoolMb": 3072})).warnings
+    (warning,) = sound(spoil({"database.bufferPoolMb": 2424})).warnings
     assert "defaults to only 96" in warning.text
-    assert not sound(spoil({"database.bufferPoolMb": 3072, "database.maxConnections": 96})).warnings
+    assert not sound(spoil({"database.bufferPoolMb": 2424, "database.maxConnections": 96})).warnings
 
 
 def test_backups_leave_a_derived_redo_log_alone() -> None:
