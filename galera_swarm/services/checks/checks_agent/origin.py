@@ -14,8 +14,9 @@ from .samples import Sample
 from .sql import Connection, rows
 from .verdict import Observation
 
-#: With wsrep_sync_wait, a member has applied what the writer had replicated. Members switch events by themselves.
-_DDL = """SET STATEMENT wsrep_sync_wait = 1 FOR SELECT SUM(variable_value) FROM information_schema.global_status
+#: With wsrep_sync_wait, a member has applied what the writer had replicated. Events are switched locally.
+_DDL = """SET STATEMENT wsrep_sync_wait = 1 FOR SELECT SUM(variable_value)
+    FROM information_schema.global_status
     WHERE variable_name REGEXP '^COM_((ALTER|CREATE|DROP|RENAME)_(?!TEMPORARY|EVENT)|TRUNCATE)'"""
 
 
