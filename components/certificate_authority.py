@@ -55,7 +55,7 @@ class CertificateAuthority(pulumi.ComponentResource):
         *,
         common_name: str,
         dns_names: Sequence[pulumi.Input[str]] = (),
-        addresses: Sequence[pulumi.Input[str]] = (),
+        addresses: pulumi.Input[Sequence[pulumi.Input[str]]] = (),
         usages: Sequence[str] = ("server", "client"),
         as_long_as_itself: bool = False,
         opts: pulumi.ResourceOptions | None = None,
@@ -88,3 +88,27 @@ class CertificateAuthority(pulumi.ComponentResource):
         if "server" not in usages:
             self.clients[name] = issued.expires
         return issued
+
+    def issue_for_https(
+        self,
+        service: str,
+        parent: pulumi.Resource,
+        *,
+        dns_names: Sequence[str] = (),
+        addresses: pulumi.Input[Sequence[pulumi.Input[str]]] = (),
+    ) -> pulumi.Output[str]:
+        """Return the certificate and key of a service that takes a password over HTTPS, in one secret PEM.
+
+        It is valid for the service's name too. It lasts as long as the CA, because neither restic nor
+        Prometheus can accept an expired one, and backups and alerts must not stop for lack of an `up`.
+        """
+        issued = self.issue(
+            f"{service}-https",
+            common_name=service,
+            dns_names=[*dict.fromkeys([service, *dns_names])],
+            addresses=addresses,
+            usages=["server"],
+            as_long_as_itself=True,
+            opts=pulumi.ResourceOptions(parent=parent),
+        )
+        return pulumi.Output.concat(issued.certificate, issued.private_key)

@@ -27,7 +27,7 @@ class ServiceHost:
     server_id: the cloud's ID. node_id: its swarm node; changes when containers start on a new server.
     shape: its size; a change means a reboot.
     engine: its Docker daemon's settings. Changing them can restart the daemon and its containers.
-    private_ip: where clients reach it.
+    private_ip: where clients reach it. public_ip: empty if it has none.
     ready: the resources that a service on it must depend on.
     """
 
@@ -39,7 +39,13 @@ class ServiceHost:
     shape: pulumi.Input[str]
     engine: EngineSettingsArgs
     private_ip: pulumi.Output[str]
+    public_ip: pulumi.Output[str]
     ready: Sequence[pulumi.Resource]
+
+    def browser_addresses(self, *more: str) -> pulumi.Output[list[str]]:
+        """Return the addresses at which a browser may reach the server, also through a tunnel, and `more`."""
+        own = pulumi.Output.all(self.private_ip, self.public_ip)
+        return own.apply(lambda known: [*dict.fromkeys(filter(None, (*known, "127.0.0.1", *more)))])
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -83,6 +89,7 @@ class Infrastructure:
                 shape=server.shape,
                 engine=server.engine,
                 private_ip=server.private_ip,
+                public_ip=server.public_ip,
                 ready=[server, node],
             )
             for planned, server, node in zip(
@@ -97,6 +104,11 @@ class Infrastructure:
             "authority", CertificateAuthorityArgs(stack_name=self.settings.first_name)
         )
 
+    @property
+    def used_authority(self) -> CertificateAuthority | None:
+        """Return the stack's CA if a service has needed it so far."""
+        return vars(self).get("authority")
+
     @cached_property
     def other_ends(self) -> dict[str, pulumi.Input[str]]:
         """Return the dict to which callers add the ISO 8601 expiry of certificates from other CAs."""
@@ -105,7 +117,7 @@ class Infrastructure:
     @property
     def certificate_ends(self) -> dict[str, pulumi.Input[str]]:
         """Return the expiry of every certificate declared so far. Reading it does not create the CA."""
-        authority: CertificateAuthority | None = vars(self).get("authority")
+        authority = self.used_authority
         return {**self.other_ends, **(authority.ends if authority else {})}
 
     def pinned(self, name: str, image: str) -> pulumi.Output[str]:

@@ -72,3 +72,5 @@ def _export_outputs(infra: Infrastructure, services: Services, fleet: Fleet) -> 
     )
     if services.etcd:
         export_etcd(infra, services.etcd)
+    if infra.used_authority:
+        pulumi.export("authority", infra.used_authority.certificate)  # plain PEM, to be saved to a file

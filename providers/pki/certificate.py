@@ -33,7 +33,7 @@ class CertificateArgs:
     authority_key: pulumi.Input[str]
     common_name: pulumi.Input[str]
     dns_names: Sequence[pulumi.Input[str]] = ()
-    addresses: Sequence[pulumi.Input[str]] = ()
+    addresses: pulumi.Input[Sequence[pulumi.Input[str]]] = ()
     usages: Sequence[str] = USAGES
     valid_days: int = 730
     renew_days: int = 240

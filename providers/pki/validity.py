@@ -33,10 +33,10 @@ class Validity:
     def from_props(cls, props: Mapping[str, Any]) -> Validity:
         """Build it from the inputs `valid_days` and `renew_days`, which every resource here has.
 
-        A server-only certificate is backdated less, to stay within `LONGEST_FOR_CLIENTS`.
+        A server-only certificate is backdated less, if it then stays within `LONGEST_FOR_CLIENTS`.
         """
         days, backdated = whole(props, "valid_days"), BACKDATED
-        if props.get("usages") == ["server"]:
+        if props.get("usages") == ["server"] and timedelta(days=days) < LONGEST_FOR_CLIENTS:
             backdated = max(min(BACKDATED, LONGEST_FOR_CLIENTS - timedelta(days=days)), timedelta(days=1))
         return cls(days=days, renew_days=whole(props, "renew_days"), backdated=backdated)
 

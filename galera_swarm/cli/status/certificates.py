@@ -127,7 +127,7 @@ def _authority(outputs: Outputs) -> str:
         and section.get("authority")
         and (name != _DATABASE or _members_use_stack_ca(outputs))
     )
-    return str(next(found, ""))
+    return str(outputs.get("authority") or next(found, ""))  # up to 0.7.0, only the sections have it
 
 
 def succession(outputs: Outputs) -> Iterator[Text]:

@@ -98,6 +98,7 @@ class TestOutputs:
     def test_the_stack_gives_out_what_is_promised(self, stacks: Stacks) -> None:
         outputs = stacks.first(3).outputs
         assert set(outputs) == {
+            "authority",
             "checks",
             "servers",
             "swarm",

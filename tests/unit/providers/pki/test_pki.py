@@ -121,6 +121,10 @@ class TestTrust:
         assert shown.not_valid_after_utc - shown.not_valid_before_utc <= timedelta(days=825)
         assert shown.not_valid_before_utc < datetime.now(UTC) - timedelta(days=90)
 
+    def test_a_certificate_too_long_for_apple_anyway_tolerates_wrong_clocks(self) -> None:
+        shown = parsed(made(request(made_authority(), usages=["server"], valid_days=3650)))
+        assert shown.not_valid_before_utc < datetime.now(UTC) - timedelta(days=365)
+
     def test_key_and_certificate_belong_together_for_openssl(self, tmp_path: Any) -> None:
         leaf = made(request(made_authority()))
         both = tmp_path / "both.pem"
