@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 import pulumi
 
+from components.certificate_authority import CertificateAuthority
 from components.infrastructure import ServiceHost
 from components.swarm_file import SwarmFile
 from galera_swarm.settings.model.backup import BackupKeep, BackupSource, BackupStore
@@ -23,6 +24,7 @@ class BackupArgs:
     password: the repository's configured password; former: the one last deployed. Without either, one is
     generated. figures: whether to write metrics.
     authority: the CA certificate with which the agents verify the members.
+    issuer: the CA of the REST servers, needed if a repository is a directory.
     source: another stack's repository, to restore from. source_host: its server, if it is a directory.
     database: what the agents wait for, but their tools, files and repository do not need.
     uploads: the server and the name of WordPress's uploads volume.
@@ -49,6 +51,7 @@ class BackupArgs:
     former: pulumi.Input[str | None] = None
     figures: bool = False
     authority: pulumi.Input[str] | None = None
+    issuer: CertificateAuthority | None = None
     mirror_host: ServiceHost | None = None
     source: BackupSource | None = None
     source_host: ServiceHost | None = None

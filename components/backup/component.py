@@ -50,14 +50,17 @@ class Backup(pulumi.ComponentResource):
             host.hostname: self._tools(host)
             for host in {candidate.hostname: candidate for candidate in self._all_hosts()}.values()
         }
+        # The running agents add the password, and may not reach a REST server once that has changed.
+        accepted = self._password_step("add", [])
+        before_serving = {server: [installed, accepted] for server, installed in tools.items()}
         files = [
             *args.files,
             self._scripts(),
-            *repository.store_files(tools),
-            *repository.source_files(tools),
+            *repository.store_files(before_serving),
+            *repository.source_files(before_serving),
         ]
         # With a former directory still served, an agent would take that repository for the new one.
-        self._accepted = self._password_step("add", [*args.database, *repository.rest_servers])
+        self._before_agents = [accepted, *args.database, *repository.rest_servers]
         if args.authority is not None:
             files.append(repository.secret_file("authority", args.authority))
         self.services = [
@@ -154,7 +157,7 @@ class Backup(pulumi.ComponentResource):
         """Declare a member's backup agent and the service that runs its restore tests."""
         args, host = self._args, self._args.hosts[index]
         name, restore_test = agent_name(host.number), f"backup-proof-{host.number}"
-        options = pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, tools, self._accepted])
+        options = pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, tools, *self._before_agents])
         SwarmService(restore_test, self._beside_member(index, restore_test, files, "prover"), options)
         plain = self._beside_member(index, name, files)
         agent = replace(
@@ -190,7 +193,7 @@ class Backup(pulumi.ComponentResource):
             server=host.hostname,
             volumes=[Volume(name=_TOOLS, target="/opt/restic"), *volumes],
         )
-        after = [*host.ready, self._installed[host.hostname], self._accepted]
+        after = [*host.ready, self._installed[host.hostname], *self._before_agents]
         return SwarmService(name, spec, pulumi.ResourceOptions(parent=self, depends_on=after))
 
     def _beside_member(

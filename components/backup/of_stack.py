@@ -61,6 +61,7 @@ def declare_backup(
             password=section.password.get_secret_value() if section.password else None,
             former=deployed.get_output("backupPassword"),
             authority=trusted_by_own_clients(infra),
+            issuer=infra.authority if section.to.kind == "directory" or source_host else None,
             figures=settings.monitoring.enabled,
             source=source,
             source_host=infra.hosts.get(source_host),

@@ -2,15 +2,16 @@
 
 import base64
 import hashlib
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from typing import cast
 
 import pulumi
 
 from components.backup.args import BackupArgs
+from components.certificate_authority import CertificateAuthority
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
 from galera_swarm.settings.model.backup import BackupStore
-from providers.backup import BackupTools
 from providers.secrets import RandomPassword, RandomPasswordArgs
 
 _STORE = "backup-store"
@@ -18,6 +19,8 @@ _MIRROR = "backup-mirror"
 _SOURCE = "backup-source"
 _STORE_PORT = 8000
 _ACCOUNT = "backup"
+#: What a REST server waits for, by the name of its server.
+type _After = Mapping[str, Sequence[pulumi.Resource]]
 
 
 class Repository:
@@ -51,7 +54,7 @@ class Repository:
             self._child,
         )
 
-    def store_files(self, tools: Mapping[str, BackupTools]) -> list[SwarmFile]:
+    def store_files(self, after: _After) -> list[SwarmFile]:
         """Return the agents' secrets for the repository: its location, password and access credentials."""
         # The timeline ID (`line`) changes whenever backups are enabled, since the writes in between were not
         # archived.
@@ -62,15 +65,13 @@ class Repository:
         if not self._args.has_directory:
             return [*files, *self._s3_files(self._args.store)]
         store, host = self._args.store, self._args.store_host.hostname
-        files.append(self._rest_server(_STORE, host, directory_volume(store, "/data"), tools[host]))
+        files += self._rest_server(_STORE, host, directory_volume(store, "/data"), after)
         if mirror := self._args.mirror_host:  # served only so that a new repository can be filled from it
             volume = directory_volume(store, "/data", read_only=True)
-            files.append(
-                self._rest_server(_MIRROR, mirror.hostname, volume, tools[mirror.hostname], "mirror_")
-            )
+            files += self._rest_server(_MIRROR, mirror.hostname, volume, after, "mirror_")
         return files
 
-    def source_files(self, tools: Mapping[str, BackupTools]) -> list[SwarmFile]:
+    def source_files(self, after: _After) -> list[SwarmFile]:
         """Return the address, password and credentials of the read-only repository to restore from."""
         source, host = self._args.source, self._args.source_host
         if source is None or source.password is None:
@@ -81,7 +82,7 @@ class Repository:
         if host is None:
             return [*files, *self._s3_files(source, "source_")]
         volume = directory_volume(source, "/data", read_only=True)
-        return [*files, self._rest_server(_SOURCE, host.hostname, volume, tools[host.hostname], "source_")]
+        return [*files, *self._rest_server(_SOURCE, host.hostname, volume, after, "source_")]
 
     def place(self) -> pulumi.Output[str]:
         """Return a text that identifies the repository across runs.
@@ -105,18 +106,20 @@ class Repository:
             self.secret_file(f"{prefix}repository", f"s3:{place}"),
             self.secret_file(f"{prefix}s3", pulumi.Output.secret("\n".join(lines))),
             *(
-                [self.secret_file(f"{prefix}s3_authority", store.ca_certificate)]
+                [self.secret_file(f"{prefix}repository_authority", store.ca_certificate)]
                 if store.ca_certificate
                 else []
             ),
         ]
 
     def _rest_server(
-        self, name: str, server: str, data: Volume, tools: BackupTools, prefix: str = ""
-    ) -> SwarmFile:
-        """Serve a directory to all agents through restic's REST server. Return the secret with its URL."""
+        self, name: str, server: str, data: Volume, after: _After, prefix: str = ""
+    ) -> list[SwarmFile]:
+        """Serve a directory to all agents through restic's REST server. Return its URL and CA as secrets."""
         args, password = self._args, self._secret(f"{prefix.replace('_', '-')}store-password")
         accounts = self.secret_file(f"{prefix}store_accounts", password.apply(_htpasswd), mode=0o444)
+        issuer = cast("CertificateAuthority", args.issuer)
+        identity = self.secret_file(f"{prefix}store_https", issuer.issue_for_https(name, self._parent))
         service = SwarmService(
             name,
             SwarmServiceArgs(
@@ -125,22 +128,26 @@ class Repository:
                 command=[
                     *("rest-server", "--path=/data", f"--listen=:{_STORE_PORT}"),
                     f"--htpasswd-file={accounts.path}",
+                    *("--tls", f"--tls-cert={identity.path}", f"--tls-key={identity.path}"),
                 ],
                 server=server,
                 network_id=args.network_id,
                 search_domains=args.search_domains,
-                files=[accounts],
+                files=[accounts, identity],
                 volumes=[data],
                 remounts=True,
                 health=NO_HEALTH_CHECK,
                 stop_grace="1m",
                 readiness=ReadinessCheck(managers=args.managers),
             ),
-            pulumi.ResourceOptions(parent=self._parent, depends_on=[tools]),
+            pulumi.ResourceOptions(parent=self._parent, depends_on=list(after[server])),
         )
         self.rest_servers.append(service)
-        url = pulumi.Output.concat("rest:http://", _ACCOUNT, ":", password, f"@{name}:{_STORE_PORT}/")
-        return self.secret_file(f"{prefix}repository", url)
+        url = pulumi.Output.concat("rest:https://", _ACCOUNT, ":", password, f"@{name}:{_STORE_PORT}/")
+        return [
+            self.secret_file(f"{prefix}repository", url),
+            self.secret_file(f"{prefix}repository_authority", issuer.certificate),
+        ]
 
 
 def directory_volume(store: BackupStore, target: str, *, read_only: bool = False) -> Volume:

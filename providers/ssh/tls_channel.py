@@ -6,6 +6,7 @@ The peer is verified only if a CA certificate is given.
 import io
 import ssl
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -21,11 +22,11 @@ _NO_CHECK_TIME = 0x200000
 class TlsChannel(io.RawIOBase):
     """A TLS connection with the part of the socket interface that PyMySQL needs.
 
-    authority: the CA certificate in PEM, which must have signed the peer's certificate for `localhost`.
+    authority: the CA certificate in PEM, which must have signed the peer's certificate for `name`.
     Raises EOFError if the peer aborts the handshake, OSError, and the channel's errors.
     """
 
-    def __init__(self, channel: paramiko.Channel, authority: str = "") -> None:
+    def __init__(self, channel: paramiko.Channel, authority: str = "", name: str = "localhost") -> None:
         super().__init__()
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         if authority:
@@ -37,7 +38,7 @@ class TlsChannel(io.RawIOBase):
         self._channel = channel
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._tls = context.wrap_bio(
-            self._incoming, self._outgoing, server_hostname="localhost" if authority else None
+            self._incoming, self._outgoing, server_hostname=name if authority else None
         )
         self._run(self._tls.do_handshake)
 
@@ -70,6 +71,20 @@ class TlsChannel(io.RawIOBase):
         while left:
             written = self._run(lambda part=left: self._tls.write(part))  # type: ignore[misc]
             left = left[written:]
+
+    def recv_arrived(self, size: int) -> bytes:
+        """Read the channel once, and return all that can be decrypted: maybe nothing. Raises EOFError.
+
+        For a caller that has waited for the channel with `select`, and must not block for a further record.
+        """
+        if not (received := self._channel.recv(size)):
+            raise EOFError
+        self._incoming.write(received)
+        parts = []
+        with suppress(ssl.SSLWantReadError, ssl.SSLZeroReturnError):
+            while part := self._tls.read(_CHUNK):
+                parts.append(part)
+        return b"".join(parts)
 
     def readable(self) -> bool:
         """Required by the buffered reader of `makefile`."""

@@ -122,7 +122,7 @@ def test_up_names_a_repository_that_another_cluster_has_taken_over(site: Site) -
     run(site, "backup")
     claim = f"--host {site.outputs['database']['clusterName']} --tag owner,turn=9,uuid=other,switch=other"
     login = "--repository-file /run/secrets/backup_repository -p /run/secrets/backup_password"
-    restic = f"/opt/restic/restic {login} --retry-lock 2m"
+    restic = f"/opt/restic/restic {login} --cacert /run/secrets/backup_repository_authority --retry-lock 2m"
     site.servers()[0].run(f"docker exec $(docker ps -qf name=backup-1) {restic} backup {claim} /etc/hostname")
     run(site, "backup", status=1)
     assert "the backup repository belongs to another cluster" in run(site, "up", status=5)

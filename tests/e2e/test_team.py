@@ -150,6 +150,7 @@ def test_an_outdated_state_changes_nothing_and_is_recovered_while_a_server_is_lo
 def test_the_backup_repository_has_a_copy_which_never_replaces_a_newer_state(team: Team) -> None:
     alice, file = team.alice, team.alice.home / "state.json"
     secrets = "--repository-file=/run/secrets/backup_repository --password-file=/run/secrets/backup_password"
+    secrets += " --cacert=/run/secrets/backup_repository_authority"
     restic = f"docker exec $(docker ps -q --filter name=^backup-2) /opt/restic/restic {secrets} --no-cache"
     oldest, *_ = json.loads(on("db-2", f"{restic} snapshots --tag state --json"))
     file.write_text(on("db-2", f"{restic} dump {oldest['id']} state.json"))

@@ -13,7 +13,9 @@ from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.fake_wire import Secret
 from tests.unit.components.redeploy import again
 from tests.unit.components.stacks import (
+    CERTIFICATE,
     CONFIG,
+    NO_TLS,
     SECRET,
     SERVICE,
     SETTLED,
@@ -121,6 +123,28 @@ def test_a_second_server_pulls_and_serves_the_mirror(
     for name in (agent, "backup-mirror"):
         assert tasks[name]["placement"]["constraints"] == [f"node.labels.galera-swarm.server=={server}"]
     assert engine.outputs["backup"]["mirror"] == {"server": server, "service": agent}
+
+
+@pytest.mark.parametrize(("name", "prefix"), [("store", ""), ("mirror", "mirror-"), ("source", "source-")])
+def test_each_directory_is_served_by_verified_tls(stacks: Stacks, name: str, prefix: str) -> None:
+    engine = stacks.deployed({**ON, **NO_TLS, "backup.restoreFrom": {"server": "db-2", "password": "other"}})
+    server, agent = (
+        engine[SERVICE, service].plain["taskSpec"]["containerSpec"]
+        for service in (f"backup-{name}", "backup-1")
+    )
+    (key,) = (file["fileName"] for file in server["secrets"] if file["fileMode"] == 0o400)
+    assert {"--tls", f"--tls-key={key}"} <= set(server["commands"])
+    assert key not in str(agent)
+    assert f"{key.replace('store_https', 'repository_authority')}" in str(agent)
+    assert text_of(engine, f"backup-{prefix}repository").startswith("rest:https://")
+    assert text_of(engine, f"backup-{prefix}repository-authority") == engine.outputs["authority"]
+    issued = engine[CERTIFICATE, f"backup-{name}-https"].plain
+    assert (issued["dns_names"], issued["usages"]) == ([f"backup-{name}"], ["server"])
+
+
+def test_the_running_agents_add_a_password_before_their_server_changes(on: FakeEngine) -> None:
+    added = on["pulumi-python:dynamic/backup:RepositoryPassword", "backup-add-password"]
+    assert added.urn in on.before(on[SERVICE, "backup-store"])
 
 
 def test_a_bucket_and_a_single_server_have_no_mirror(stacks: Stacks) -> None:

@@ -18,8 +18,10 @@ from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.settings.model.backup import BackupStore
 from providers.containers import require_container
 from providers.ssh import Session, SshError
+from providers.ssh.tls_channel import TlsChannel
 
-_PORT, _CHUNK = 8000, 1 << 18
+_STORE, _PORT, _CHUNK = "backup-store", 8000, 1 << 18
+_HANDSHAKE_SECONDS = 30.0
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -69,38 +71,56 @@ def directory(server: Session, agent: Session, service: str) -> Iterator[Source]
     """Yield the source for a directory, tunnelled through SSH to the REST server in `backup-store`.
 
     server: runs that container. agent, service: a backup agent's server and service, which has the login.
+    Raises OperationError and SshError.
     """
     listing = """'{{range $id, $one := .Containers}}{{println $id $one.IPv4Address}}{{end}}'"""
     address = server.must(
-        f"{require_container('backup-store')}; docker network inspect docker_gwbridge --format {listing}"
+        f"{require_container(_STORE)}; docker network inspect docker_gwbridge --format {listing}"
         ' | sed -n "s|^$c[0-9a-f]* \\(.*\\)/.*|\\1|p"',
         doing="finding the service backup-store",
     )
-    url = agent.must(
-        f'{require_container(shlex.quote(service))}; docker exec "$c" cat /run/secrets/backup_repository',
-        doing="reading the login of the backup repository",
-    )
-    login = urlsplit(url.strip().removeprefix("rest:"))
-    server.open_channel(address.strip(), _PORT).close()  # restic would try for a quarter of an hour
-    with _forwarded(server, address.strip()) as port:
+
+    def secret(name: str) -> str:
+        command = f'{require_container(shlex.quote(service))}; docker exec "$c" cat /run/secrets/{name}'
+        return agent.must(command, doing="reading the login of the backup repository").strip()
+
+    login = urlsplit(secret("backup_repository").removeprefix("rest:"))
+    # A stack that was last deployed by 0.7.0 or earlier serves plain HTTP.
+    authority = secret("backup_repository_authority") if login.scheme == "https" else ""
+    with server.open_channel(address.strip(), _PORT) as tried:  # restic would try for a quarter of an hour
+        try:
+            if authority:
+                tried.settimeout(_HANDSHAKE_SECONDS)
+                TlsChannel(tried, authority, _STORE)
+        except (OSError, EOFError) as exc:
+            message = f"no verified connection to the service {_STORE}: {exc!r}; run `galera-swarm up`"
+            raise OperationError(message) from exc
+    with _forwarded(server, address.strip(), authority) as port:
         account = f"{quote(login.username or '', safe='')}:{quote(login.password or '', safe='')}"
         yield Source(repository=f"rest:http://{account}@127.0.0.1:{port}/")
 
 
 @contextmanager
-def _forwarded(server: Session, address: str) -> Iterator[int]:
-    """Yield a port of this machine's loopback that leads to the REST server."""
+def _forwarded(server: Session, address: str, authority: str) -> Iterator[int]:
+    """Yield a port of this machine's loopback that leads to the REST server, and adds TLS if there is a CA.
+
+    restic cannot verify that server itself: its `--cacert` would replace the CAs of the target too.
+    """
 
     class Forward(socketserver.BaseRequestHandler):
         def handle(self) -> None:
             near: socket.socket = self.request
             with suppress(OSError, EOFError, SshError), server.open_channel(address, _PORT) as far:
                 ends = [near.fileno(), far.fileno()]
+                tls = TlsChannel(far, authority, _STORE) if authority else None
                 while True:
                     source = near if near.fileno() in select.select(ends, [], [])[0] else far
-                    if not (data := source.recv(_CHUNK)):
+                    if tls and source is far:
+                        near.sendall(tls.recv_arrived(_CHUNK))
+                    elif data := source.recv(_CHUNK):
+                        ((tls or far) if source is near else near).sendall(data)
+                    else:
                         return
-                    (far if source is near else near).sendall(data)
 
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Forward) as listener:
         listener.daemon_threads = True

@@ -41,7 +41,7 @@ def _request(config: Config, method: str, address: str, region: str = "") -> str
     for part in (*scope.split("/"), f"{scheme}\n{at}\n{scope}\n{sha256(request.encode()).hexdigest()}"):
         key = hmac.digest(key, part.encode(), "sha256")
     signed = f"{scheme} Credential={access}/{scope}, SignedHeaders={names}, Signature={key.hex()}"
-    trust = ssl.create_default_context(cadata=text_of(config.secret("s3_authority")) or None)
+    trust = ssl.create_default_context(cadata=text_of(config.secret("repository_authority")) or None)
     secure = HTTPSConnection(url.netloc, timeout=20, context=trust)
     with closing(HTTPConnection(url.netloc, timeout=20) if url.scheme == "http" else secure) as link:
         link.request(method, f"{url.path}?{url.query}".rstrip("?"), None, headers | {"authorization": signed})

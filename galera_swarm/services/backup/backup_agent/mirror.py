@@ -14,6 +14,7 @@ import json
 import os
 import re
 import shutil
+import ssl
 from collections.abc import Iterable, Mapping
 from contextlib import closing
 from pathlib import Path
@@ -46,15 +47,18 @@ class _ChangedError(BackupError):
 class Remote:
     """A directory behind restic's REST server. All methods raise BackupError."""
 
-    def __init__(self, address: Path) -> None:
-        """Prepare the connection. address: the secret with restic's `rest:` URL."""
+    def __init__(self, address: Path, authority: Path) -> None:
+        """Prepare the connection. address, authority: the secrets with restic's `rest:` URL and the CA."""
         url = urlsplit(text_of(address).removeprefix("rest:"))
         login = unquote(f"{url.username}:{url.password}").encode()
         self.name, self._headers = (
             url.hostname,
             {"Authorization": f"Basic {base64.b64encode(login).decode()}"},
         )
-        self._connection = http.client.HTTPConnection(url.hostname or "", url.port, timeout=_ANSWER_SECONDS)
+        trust = ssl.create_default_context(cafile=authority)
+        self._connection = http.client.HTTPSConnection(
+            url.hostname or "", url.port, timeout=_ANSWER_SECONDS, context=trust
+        )
 
     def close(self) -> None:
         """Closes the connection."""
@@ -153,7 +157,7 @@ def _write(directory: Path, path: Path, content: bytes) -> None:
 
 
 def _remote(config: Config, secret: str) -> closing[Remote]:
-    return closing(Remote(config.secret(secret)))
+    return closing(Remote(config.secret(secret), config.secret(f"{secret}_authority")))
 
 
 def follow(config: Config) -> float:

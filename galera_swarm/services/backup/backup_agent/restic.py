@@ -48,7 +48,7 @@ class Restic:
 
     def start(self, words: Sequence[str], **streams: Any) -> "subprocess.Popen[bytes]":
         """Starts restic with limits, since Go would size its heap and workers by the whole server."""
-        config = self._config
+        config, authority = self._config, self._secret("repository_authority")
         command = [
             *(str(config.restic), f"--repository-file={self._secret('repository')}"),
             *(
@@ -57,7 +57,7 @@ class Restic:
                 "--cleanup-cache",
             ),
             *([f"--option=s3.region={self._region}"] if self._region else []),
-            *([f"--cacert={self._secret('s3_authority')}"] if self._secret("s3_authority").exists() else []),
+            *([f"--cacert={authority}"] if authority.exists() else []),
         ]
         environment = {
             "AWS_SHARED_CREDENTIALS_FILE": str(self._secret("s3")),

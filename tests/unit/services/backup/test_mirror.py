@@ -20,6 +20,7 @@ from galera_swarm.services.backup.backup_agent.config import Config
 from galera_swarm.services.backup.backup_agent.errors import BackupError
 from galera_swarm.services.backup.backup_agent.repository import Repository
 from galera_swarm.services.backup.backup_agent.schedule import Note, Notes
+from tests import https
 from tests.unit.services.backup.fakes import FakeClock
 
 KINDS = ("keys", "data", "index", "snapshots")
@@ -113,15 +114,25 @@ def pair(tmp_path: Path, clock: FakeClock, monkeypatch: pytest.MonkeyPatch) -> I
         for secret, directory in (("mirror_repository", config.mirror_dir), ("repository", config.store_dir)):
             directory.mkdir()
             server: Any = servers.enter_context(ThreadingHTTPServer(("127.0.0.1", 0), FakeRestServer))
+            server.socket = https.serving(tmp_path).wrap_socket(server.socket, server_side=True)
             server.directory, server.before = directory, lambda _: None
             threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
             servers.callback(server.shutdown)
-            config.secret(secret).write_text(f"rest:http://backup:secret@127.0.0.1:{server.server_port}/")
+            config.secret(secret).write_text(f"rest:https://backup:secret@127.0.0.1:{server.server_port}/")
+            config.secret(f"{secret}_authority").write_text(https.AUTHORITY)
         fill(config.store_dir, "ours")
         made = Pair(config, server)
         assert made.health().state == "late", "there is a backup, but no mirror"
         assert made.follow() == health.Health("mirror", clock.now, "good")
         yield made
+
+
+def test_a_server_with_another_issuer_gets_no_login(pair: Pair) -> None:
+    asked: list[str] = []
+    pair.server.before = asked.append
+    pair.config.secret("repository_authority").write_text(https.STRANGER)
+    assert "certificate verify failed" in pair.follow().trouble
+    assert not asked
 
 
 def test_it_gains_and_loses_the_repositorys_files_except_unfinished_uploads(pair: Pair) -> None:
@@ -222,7 +233,9 @@ def test_no_repository_is_created_while_the_mirror_does_not_answer(
     pair: Pair, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with ThreadingHTTPServer(("127.0.0.1", 0), FakeRestServer) as closed:
-        pair.config.secret("mirror_repository").write_text(f"rest:http://a:b@127.0.0.1:{closed.server_port}/")
+        pair.config.secret("mirror_repository").write_text(
+            f"rest:https://a:b@127.0.0.1:{closed.server_port}/"
+        )
     with pytest.raises(BackupError, match="does not answer"):
         repository_of(pair, monkeypatch)._create("new db-1:/b")
 

@@ -240,11 +240,9 @@ def test_an_archive_that_lacks_a_file_is_not_kept(agent: Agent, program: Program
 
 def test_restic_gets_the_region_the_ca_and_the_containers_memory(agent: Agent, program: Program) -> None:
     program("restic", 'echo "$GOMEMLIMIT $*"')
-    agent.config.secret("s3_authority").write_text("pem")
+    (authority := agent.config.secret("repository_authority")).write_text("pem")
     output = Restic(replace(agent.config, s3_region="eu-1")).run("version")[0].split()
-    assert {"256MiB", "--option=s3.region=eu-1", f"--cacert={agent.config.secret('s3_authority')}"} <= set(
-        output
-    )
+    assert {"256MiB", "--option=s3.region=eu-1", f"--cacert={authority}"} <= set(output)
 
 
 def test_an_error_shows_no_password(agent: Agent, program: Program) -> None:
