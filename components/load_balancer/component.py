@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pulumi
 
+from components.certificate_authority import CertificateAuthority
 from components.dead_peers import BALANCER_SYSCTLS
 from components.galera import Cluster
 from components.galera.datacenters import segment_variable, segments_of_servers
@@ -21,6 +22,7 @@ from components.load_balancer import client_address
 from components.load_balancer.config import (
     READER_PORT,
     SITE_PORT,
+    STATS_IDENTITY,
     STATS_PORT,
     STATS_USER,
     WRITER_PORT,
@@ -55,7 +57,8 @@ class LoadBalancerArgs:
     ports: the published port for each of `writer`, `reader` and `stats`.
     site_port: the published port of the plan's web site.
     root_password, authority: the login and CA certificate for the readiness checks.
-    metrics: whether Prometheus scrapes them. health: whether keepalived checks them.
+    issuer: the CA of the statistics pages. metrics: whether Prometheus scrapes them.
+    virtual_ip: the address for which keepalived checks them, if any.
     segments: the Galera segment of each host by its name; empty in one datacenter.
     exchange_token: the members' token, from which the token for passing client addresses is derived.
     is_new: none is deployed yet, so they start together.
@@ -72,10 +75,11 @@ class LoadBalancerArgs:
     ports: dict[str, int]
     root_password: pulumi.Input[str]
     authority: pulumi.Input[str] | None = None
+    issuer: CertificateAuthority
     site_port: int | None = None
     stats_password: pulumi.Input[str] | None = None
     metrics: bool = False
-    health: bool = False
+    virtual_ip: str = ""
     segments: Mapping[str, int] = field(default_factory=dict)
     exchange_token: pulumi.Input[str] = ""
     is_new: bool = False
@@ -101,6 +105,7 @@ class LoadBalancer(pulumi.ComponentResource):
         super().__init__(_TYPE, name, None, opts)
         self._name, self._args = name, args
         self.stats_password = self._stats_password()
+        self._salt = self._password("file-salt")
         self._files = self._container_files()
         self.serving = []
         for host in args.hosts:
@@ -138,7 +143,7 @@ class LoadBalancer(pulumi.ComponentResource):
             functools.partial(
                 statistics_page,
                 metrics=args.metrics,
-                health=args.health,
+                health=bool(args.virtual_ip),
                 single_writer=args.plan.is_single_writer,
             )
         )
@@ -165,12 +170,21 @@ class LoadBalancer(pulumi.ComponentResource):
                     path=f"{_CONFIG}/statistics.cfg",
                     content=secret,
                     mode=0o400,
-                    salt=self._password("file-salt"),
+                    salt=self._salt,
                     owner=_HAPROXY,
                 ),
                 child,
             ),
         ]
+
+    def _identity(self, service: str, host: ServiceHost) -> SwarmFile:
+        """Declare one load balancer's certificate. A shared one would restart all for each new server."""
+        addresses = host.browser_addresses(self._args.virtual_ip)
+        content = self._args.issuer.issue_for_https(service, self, addresses=addresses)
+        file = SwarmFileArgs(
+            path=STATS_IDENTITY, content=content, mode=0o400, salt=self._salt, owner=_HAPROXY
+        )
+        return SwarmFile(f"{service}-https", file, pulumi.ResourceOptions(parent=self))
 
     def _service(self, number: int, host: ServiceHost, before: Sequence[pulumi.Resource]) -> SwarmService:
         args, name = self._args, f"{self._name}-{number}"
@@ -194,7 +208,7 @@ class LoadBalancer(pulumi.ComponentResource):
                 network_id=args.network_id,
                 search_domains=args.search_domains,
                 aliases=[ALIAS],
-                files=self._files,
+                files=[*self._files, self._identity(name, host)],
                 ports=ports,
                 sysctls=BALANCER_SYSCTLS,
                 health=Health(command=[f"{_INSIDE}/health"], interval="5s", retries=3),
@@ -285,9 +299,10 @@ def declare_load_balancer(
             ports=dict(balancer.ports.items()),
             root_password=galera.root_password,
             authority=trusted_by_own_clients(infra),
+            issuer=infra.authority,
             stats_password=(balancer.stats_password.get_secret_value() if balancer.stats_password else None),
             metrics=settings.monitoring.enabled,
-            health=bool(balancer.address),
+            virtual_ip=balancer.address or "",
             segments=segments,
             exchange_token=galera.exchange_token,
             is_new=settings.lacks(_TYPE),

@@ -34,6 +34,8 @@ DISCOVERY = "/opt/galera-swarm/discovery.lua"
 NEARBY = "/opt/galera-swarm/nearby.lua"
 #: User of the statistics page.
 STATS_USER = "admin"
+#: The certificate and key of the statistics page.
+STATS_IDENTITY = "/run/secrets/statistics.pem"
 _RESOLVED = "resolvers swarm resolve-prefer ipv4 init-addr none"
 #: Conditional, because a HAProxy built without the exporter would refuse to start.
 _METRICS = """\
@@ -43,11 +45,11 @@ _METRICS = """\
 """
 #: For keepalived, without a password: 200 while a member is reachable.
 _HEALTH = """\
-    monitor-uri /health
-    monitor fail if { nbsrv(reader) eq 0 }
+    http-request return status 503 if { path /health } %s
+    http-request return status 200 if { path /health }
 """
 #: In a single-writer stack, the writer is not among the readers.
-_HEALTH_WITH_WRITER = _HEALTH.rstrip() + " { nbsrv(writer) eq 0 }\n"
+_NO_READER, _NO_WRITER = "{ nbsrv(reader) eq 0 }", "{ nbsrv(writer) eq 0 }"
 #: A starting load balancer listens before it knows a member, and would close these clients' connections.
 _AWAIT_READER = """\
     tcp-request inspect-delay 1s
@@ -124,14 +126,15 @@ def places(count: int) -> int:
 def statistics_page(
     password: str, *, metrics: bool = False, health: bool = False, single_writer: bool = False
 ) -> str:
-    """Return the statistics frontend: our page (services/load_balancer/members.lua), with HAProxy's own
+    """Return the statistics port: our page (services/load_balancer/members.lua), with HAProxy's own
     behind it.
 
-    metrics, health: also serve Prometheus and keepalived. Without them the text is as in earlier releases, so
-    that no load balancer restarts.
+    The port passes TLS on to the page. It also answers plain HTTP, since keepalived's check has no TLS, but
+    never asks for the password there.
+    metrics, health: also serve Prometheus and keepalived.
     Builds of HAProxy without Lua show only its own page.
     """
-    monitor = _HEALTH_WITH_WRITER if single_writer else _HEALTH
+    monitor = _HEALTH % (f"{_NO_READER} {_NO_WRITER}" if single_writer else _NO_READER) if health else ""
     return f"""\
 userlist statistics
     user {STATS_USER} insecure-password {password}
@@ -143,9 +146,25 @@ global
 
 frontend statistics
     bind :{STATS_PORT}
+    timeout client 10s
+    tcp-request inspect-delay 5s
+    tcp-request content accept if {{ req.ssl_hello_type 1 }} or HTTP
+    tcp-request content reject
+    use_backend statistics-tls if {{ req.ssl_hello_type 1 }}
+    default_backend statistics-plain
+
+backend statistics-plain
+    mode http
+{monitor}    http-request redirect scheme https
+
+backend statistics-tls
+    server page abns@statistics
+
+frontend statistics-page
+    bind abns@statistics ssl crt {STATS_IDENTITY}
     mode http
     timeout client 10s
-{monitor if health else ""}    http-request auth realm galera-swarm unless {{ http_auth(statistics) }}
+{monitor}    http-request auth realm galera-swarm unless {{ http_auth(statistics) }}
 .if feature(LUA)
     http-request use-service lua.members if {{ path / }}
 .endif

@@ -49,7 +49,7 @@ class MonitoringArgs:
     alerts: the receivers. rules: the user's own Prometheus rules.
     account_password: of ACCOUNT in the database. balancer_password: of the load balancers' statistics.
     members_authority: the CA certificate that verifies the members.
-    certificates: expiry by name, in ISO 8601. authority: the stack's CA, if it has etcd or Consul.
+    certificates: expiry by name, in ISO 8601. authority: the stack's CA, if a target has its certificate.
     etcd: whether the stack has etcd. consul_token: for scraping Consul's agents, if any.
     backups: whether backup or replication agents write metrics.
     password: of the web interfaces; generated if None.

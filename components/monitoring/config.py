@@ -212,6 +212,8 @@ def _services(targets: Targets) -> list[dict[str, Any]]:
             "job_name": "load-balancer",
             # Unused server slots would be nine tenths of all metrics.
             "params": {"no-maint": ["1"]},
+            "scheme": "https",
+            "tls_config": {"ca_file": AUTHORITY},
             "basic_auth": {"username": STATS_USER, "password_file": STATS_WORD},
             "static_configs": _static(targets.balancers),
         },

@@ -62,7 +62,7 @@ def declare_monitoring(
             certificates=infra.certificate_ends,
             backups=settings.backup.enabled or settings.database.replicate_from is not None,
             queries=settings.database.query_statistics,
-            authority=infra.authority if settings.etcd.enabled or consul else None,
+            authority=infra.authority if settings.etcd.enabled or consul or balancer else None,
             etcd=settings.etcd.enabled,
             consul_token=consul.metrics_token if consul else None,
             password=section.password.get_secret_value() if section.password else None,

@@ -34,7 +34,7 @@ def image(context: Context) -> Iterator[Problem]:
 
 
 def public(context: Context) -> Iterator[Problem]:
-    """Warn of ports that are open to the internet; the statistics page uses plain HTTP."""
+    """Warn of ports that are open to the internet."""
     balancer = context.config.load_balancer
     for index, port_name in enumerate(balancer.public if balancer.enabled else ()):
         key = f"loadBalancer.public[{index}]"
@@ -44,7 +44,9 @@ def public(context: Context) -> Iterator[Problem]:
             text = "has no effect: the servers have no public interface (servers.privateOnly)"
             yield Problem(key=key, value=show(port_name), text=text, severity="warning")
         elif not context.config.host.has_sources(balancer.ports[port_name]):
-            risk = "is unencrypted" if port_name == "stats" else "accepts writes and every account, even root"
+            risk = "accepts writes and every account, even root"
+            if port_name == "stats":
+                risk = "lets anyone try its password"
             if port_name == "reader" and context.config.is_single_writer:
                 risk = "accepts every account, even root, and writes while it falls back to the writer"
             text = (

@@ -22,6 +22,7 @@ from tests.e2e.cluster import Cluster
 from tests.e2e.ledger import Ledger, ask, connect
 from tests.e2e.neighbour import only_published_ports_answer
 from tests.e2e.stack import Stack, await_condition
+from tests.https import trusting
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
@@ -58,13 +59,17 @@ def test_the_statistics_page_needs_its_password_and_shows_only_the_members(
 ) -> None:
     password = outputs["loadBalancerStatsPassword"]
     assert password not in stack.run("export").stdout
+    asks = urllib.request.build_opener(
+        urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=trusting(outputs["authority"]))
+    )
     for endpoint in balancer_ports(outputs, "stats"):
-        address = f"http://{endpoint.host}:{endpoint.port}/"
-        with pytest.raises(urllib.error.HTTPError, match="401"):
-            urllib.request.urlopen(address, timeout=5)
+        address = f"https://{endpoint.host}:{endpoint.port}/"
+        with pytest.raises(urllib.error.HTTPError, match="401") as refused:
+            asks.open(address.replace("https", "http"), timeout=5)
+        assert refused.value.url == address, "only the page behind the redirect asks for the password"
         key = base64.b64encode(f"admin:{password}".encode()).decode()
         request = urllib.request.Request(address, headers={"Authorization": f"Basic {key}"})
-        with urllib.request.urlopen(request, timeout=5) as answer:
+        with asks.open(request, timeout=5) as answer:
             page = answer.read().decode()
         shown = re.findall(r"<tr><td>([^<]*)<td>172", page)
         assert shown == 2 * ["galera-1", "galera-2", "galera-3"]

@@ -13,6 +13,7 @@ from components.dead_peers import BALANCER_SYSCTLS
 from components.load_balancer.client_address import NUMBER_VARIABLE, secret_section
 from components.load_balancer.component import programs
 from components.load_balancer.config import (
+    STATS_IDENTITY,
     STATS_PORT,
     STATS_USER,
     BalancerPlan,
@@ -21,6 +22,7 @@ from components.load_balancer.config import (
 )
 from galera_swarm.settings.model.load_balancer import LoadBalancer
 from galera_swarm.settings.writers import WRITERS_VARIABLE
+from tests import https
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import (
     DEFAULT_TIMEOUTS,
@@ -72,6 +74,7 @@ class Balancers:
         token = (self.members.scratch / "secrets" / "galera_exchange_token").read_text().strip()
         config = configuration(plan) + statistics_page(PASSWORD, metrics=True)
         files = {**programs(plan), "haproxy.cfg": config + secret_section(token) * client_address}
+        files["statistics.pem"] = https.identity(name)
         docker("stop", "--time", "60", name, check=False)
         docker("rm", name, check=False)
         place = self.scratch / name
@@ -82,6 +85,7 @@ class Balancers:
         docker(
             *("run", "--detach", "--name", name, "--network", self.members.prefix),
             *("--volume", f"{place}:{INSIDE}:ro", f"--env={NUMBER_VARIABLE}={number}"),
+            f"--volume={place}/statistics.pem:{STATS_IDENTITY}:ro",
             *(f"--sysctl={key}={value}" for key, value in BALANCER_SYSCTLS.items()),
             *([] if segment is None else [f"--env=GALERA_SEGMENT={segment}"]),
             *(IMAGE, f"{INSIDE}/serve", "haproxy", "-W", "-db", "-f", f"{INSIDE}/haproxy.cfg"),
@@ -187,10 +191,12 @@ class Balancers:
     def shown(self) -> dict[str, list[str]]:
         """Return the first page of the first one's statistics: names under each title."""
         keys = urllib.request.HTTPPasswordMgrWithDefaultRealm()
-        page = f"http://{self.endpoints[0].host}:{STATS_PORT}/"
+        page = f"https://{self.endpoints[0].host}:{STATS_PORT}/"
         keys.add_password(None, page, STATS_USER, PASSWORD)
         asks = urllib.request.build_opener(
-            urllib.request.ProxyHandler({}), urllib.request.HTTPBasicAuthHandler(keys)
+            urllib.request.ProxyHandler({}),
+            urllib.request.HTTPSHandler(context=https.trusting()),
+            urllib.request.HTTPBasicAuthHandler(keys),
         )
         with asks.open(page, timeout=10) as answer:
             parts = re.split(r"<h2>(.*?)</h2>", answer.read().decode())

@@ -19,6 +19,7 @@ from galera_swarm.settings.model.aerospike import Aerospike
 from galera_swarm.settings.model.etcd import Etcd
 from galera_swarm.settings.model.monitoring import ACCOUNT, AlertMail, Alerts, Monitoring
 from providers.pki.x509 import Names, new_key, self_signed, signed
+from tests import https
 from tests.e2e.alarms import Alarms, hasty_rules
 from tests.e2e.cloud import build_image
 from tests.e2e.figures import Figures
@@ -177,7 +178,7 @@ class Watching:
             build_image(Etcd().image)
             self._run("etcd", Etcd().image, arguments, files)
         return {
-            config.AUTHORITY: keys.authority,
+            config.AUTHORITY: keys.authority + https.AUTHORITY,
             config.CERTIFICATE: keys.client,
             config.KEY: keys.client_key,
         }

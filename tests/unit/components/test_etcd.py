@@ -17,6 +17,7 @@ from tests.unit.components.stacks import (
     Stacks,
     numbered,
 )
+from tests.unit.settings.config import NO_BALANCER
 
 ADDED = "pulumi-python:dynamic/etcd:EtcdSeat"
 MEMBER = "pulumi-python:dynamic/etcd:EtcdMember"
@@ -33,7 +34,7 @@ def on(stacks: Stacks) -> FakeEngine:
 
 
 def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
-    engine = stacks.deployed(NO_TLS)
+    engine = stacks.deployed({**NO_TLS, **NO_BALANCER})
     assert not [
         resource.name
         for resource in engine.registered.values()

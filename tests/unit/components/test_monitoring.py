@@ -276,12 +276,13 @@ def test_passwords_are_in_secrets_only(on: FakeEngine) -> None:
 def test_the_expiry_of_every_certificate_is_exported(
     stacks: Stacks, changes: dict[str, Any], names: set[str]
 ) -> None:
-    (group,) = json.loads(text(stacks.deployed({**ON, **changes}), CONFIG, "monitoring-facts"))["groups"]
+    engine = stacks.deployed({**ON, **NO_BALANCER, **changes})
+    (group,) = json.loads(text(engine, CONFIG, "monitoring-facts"))["groups"]
     assert {rule["labels"]["certificate"] for rule in group["rules"]} == names
 
 
 def test_the_expiry_of_the_users_certificate_is_exported(stacks: Stacks) -> None:
-    engine = stacks.deployed({**ON, "database.tls": {**OWN, "members": "none"}})
+    engine = stacks.deployed({**ON, **NO_BALANCER, "database.tls": {**OWN, "members": "none"}})
     (group,) = json.loads(text(engine, CONFIG, "monitoring-facts"))["groups"]
     given = {rule["labels"]["certificate"]: rule["expr"] for rule in group["rules"]}
     assert given == {"database.tls.certificate": f"vector({OWN_ENDS.timestamp():.0f})"}

@@ -60,7 +60,8 @@ def test_a_renewed_authority_has_its_key_and_renews_no_other_certificate(stacks:
     renewed = {
         certificate.name for certificate in after.of_type(CERTIFICATE) if certificate.operation != "same"
     }
-    assert renewed == {"galera-members-certificate"}, "which lives as long"
+    pages = {f"load-balancer-{number}-https" for number in (1, 2, 3)}
+    assert renewed == {"galera-members-certificate", *pages}, "which live as long"
     assert {f"{SYNCED} galera-{number}-synced" for number in (1, 2, 3)} <= touched(after).keys(), (
         "with it members are seen together"
     )

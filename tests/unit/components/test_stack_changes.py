@@ -277,10 +277,13 @@ class TestChange:
             ),
         }
         # A preview cannot know yet that the new server's key is another one; up replaces it.
-        assert replaced - {f"{HOST_KEY} db-{number}-host-key"} == own
+        # Nor does it know the address, which is in the certificate of that server's load balancer.
+        balancer = f"load-balancer-{number}"
+        assert replaced - {f"{HOST_KEY} db-{number}-host-key", f"{SECRET} {balancer}-https"} == own
         assert preview or f"{HOST_KEY} db-{number}-host-key" in replaced
         stays = after.of_type(SERVICE, CONFIG, SECRET, NETWORK, BOOTSTRAP, PASSWORD, IMAGE)
-        assert {resource.operation for resource in stays} == {"same"}
+        changed = {resource.name for resource in stays if resource.operation != "same"}
+        assert changed == ({balancer, f"{balancer}-https"} if preview else set())
 
     def test_a_replaced_server_reruns_its_members_check(self, stacks: Stacks) -> None:
         after = stacks.deployed(

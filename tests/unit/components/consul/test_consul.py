@@ -24,6 +24,7 @@ from tests.unit.components.stacks import (
     numbered,
     touched,
 )
+from tests.unit.settings.config import NO_BALANCER
 
 VOLUME = "pulumi-python:dynamic/consul:AgentSeat"
 RESTART_CHECK = "pulumi-python:dynamic/consul:ServerLeeway"
@@ -70,7 +71,7 @@ def test_off_there_is_nothing_of_it_and_no_authority(stacks: Stacks) -> None:
     assert [
         resource.name for resource in stacks.first(3).registered.values() if "consul" in resource.name
     ] == []
-    assert stacks.deployed(NO_TLS).of_type("galera-swarm:pki:CertificateAuthority") == []
+    assert stacks.deployed({**NO_TLS, **NO_BALANCER}).of_type("galera-swarm:pki:CertificateAuthority") == []
 
 
 def test_switched_on_it_changes_of_the_rest_only_what_tells_the_health(

@@ -20,6 +20,7 @@ from tests.unit.components.stacks import (
     text,
     touched,
 )
+from tests.unit.settings.config import NO_BALANCER
 
 CERTIFICATE = "pulumi-python:dynamic/pki:Certificate"
 FILES = "pulumi-python:dynamic/galera:TlsFiles"
@@ -33,7 +34,7 @@ def container(engine: FakeEngine, service: str) -> dict[str, Any]:
 
 
 def test_a_stack_without_it_has_nothing_of_it(stacks: Stacks) -> None:
-    engine = stacks.deployed({"database.tls.clients": "none"})
+    engine = stacks.deployed({"database.tls.clients": "none", **NO_BALANCER})
     assert not engine.of_type(CERTIFICATE)
     assert not engine.of_type(FILES)
     assert "GALERA_TLS_CLIENTS" not in container(engine, "galera-1")["env"]

@@ -123,6 +123,16 @@ def test_the_statistics_page_is_shut_by_the_password() -> None:
     assert auth_rule < page.index("use-service") < page.index("stats enable")
 
 
+def test_each_statistics_page_has_a_certificate_for_its_own_server(on: FakeEngine) -> None:
+    issued = on["pulumi-python:dynamic/pki:Certificate", "load-balancer-2-https"].plain
+    assert (issued["dns_names"], issued["usages"]) == (["load-balancer-2"], ["server"])
+    assert issued["addresses"] == ["10.141.0.11", "10.140.0.11", "127.0.0.1"]
+    secrets = on[SERVICE, "load-balancer-2"].plain["taskSpec"]["containerSpec"]["secrets"]
+    (key,) = (file for file in secrets if f" ssl crt {file['fileName']}\n" in statistics_page("hush"))
+    assert key["secretName"].startswith("load-balancer-2-https")
+    assert (key["fileUid"], key["fileMode"]) == ("99", 0o400)
+
+
 def test_the_exporter_is_configured_only_for_a_balancer_that_has_it() -> None:
     """Others would not start."""
     asked = statistics_page("hush", metrics=True).splitlines()

@@ -144,4 +144,4 @@ def test_readers_fall_back_to_the_writer(client_address: bool) -> None:
 
 def test_a_writer_alone_keeps_the_virtual_ip() -> None:
     page = statistics_page("password", health=True, single_writer=True)
-    assert "monitor fail if { nbsrv(reader) eq 0 } { nbsrv(writer) eq 0 }\n" in page
+    assert "status 503 if { path /health } { nbsrv(reader) eq 0 } { nbsrv(writer) eq 0 }\n" in page
