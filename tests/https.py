@@ -1,6 +1,7 @@
 """A CA for servers that a test starts, in place of a stack's."""
 
 import ssl
+import urllib.request
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -37,3 +38,9 @@ def trusting(authority: str | None = None) -> ssl.SSLContext:
     context = ssl.create_default_context(cadata=authority or AUTHORITY)
     context.check_hostname = authority is not None
     return context
+
+
+def opener(authority: str | None = None) -> urllib.request.OpenerDirector:
+    """Return a client without a proxy, which verifies like `trusting`."""
+    verified = urllib.request.HTTPSHandler(context=trusting(authority))
+    return urllib.request.build_opener(urllib.request.ProxyHandler({}), verified)

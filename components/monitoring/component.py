@@ -49,7 +49,7 @@ class MonitoringArgs:
     alerts: the receivers. rules: the user's own Prometheus rules.
     account_password: of ACCOUNT in the database. balancer_password: of the load balancers' statistics.
     members_authority: the CA certificate that verifies the members.
-    certificates: expiry by name, in ISO 8601. authority: the stack's CA, if a target has its certificate.
+    certificates: expiry by name, in ISO 8601. authority: the stack's CA.
     etcd: whether the stack has etcd. consul_token: for scraping Consul's agents, if any.
     backups: whether backup or replication agents write metrics.
     password: of the web interfaces; generated if None.
@@ -76,7 +76,7 @@ class MonitoringArgs:
     members_authority: pulumi.Input[str] | None = None
     balancer_password: pulumi.Input[str] | None = None
     certificates: Mapping[str, pulumi.Input[str]] = field(default_factory=dict)
-    authority: CertificateAuthority | None = None
+    authority: CertificateAuthority
     etcd: bool = False
     consul_token: pulumi.Input[str] | None = None
     backups: bool = False
@@ -108,7 +108,16 @@ class Monitoring(pulumi.ComponentResource):
         for host in args.hosts:
             self._node_exporter(f"{SERVER}-{host.number}", host)
         page = pulumi.Output.all(self.password, self._salt).apply(lambda both: config.page_access(*both))
-        self._access = self._secret_file("page-access", config.PAGE_ACCESS, page)
+        self._identity = args.authority.issue_for_https(
+            _PROMETHEUS,
+            self,
+            dns_names=[_ALERTS, _GRAFANA, MEMBERS, args.fqdn],
+            addresses=args.place.browser_addresses(),
+        )
+        self._access = [
+            self._secret_file("page-access", config.PAGE_ACCESS, page),
+            self._secret_file("https", config.IDENTITY, self._identity),
+        ]
         self.database_client = self._mysqld_exporter()
         self._alertmanager()
         self._prometheus()
@@ -198,7 +207,7 @@ class Monitoring(pulumi.ComponentResource):
             [*config.MEMBERS_ARGUMENTS, *(config.QUERY_ARGUMENTS if self._args.queries else ())],
             files=[
                 self._secret_file("members-access", config.MEMBERS_ACCESS, access),
-                self._access,
+                *self._access,
                 *trusted,
             ],
             memory_mb=64,
@@ -211,8 +220,8 @@ class Monitoring(pulumi.ComponentResource):
             _ALERTS,
             args.place,
             args.alert_image,
-            config.alert_arguments(f"http://{args.fqdn}:{args.alerts.port}"),
-            files=[self._access, self._secret_file("receivers", config.RECEIVERS, receivers)],
+            config.alert_arguments(f"https://{args.fqdn}:{args.alerts.port}"),
+            files=[*self._access, self._secret_file("receivers", config.RECEIVERS, receivers)],
             ports=[Port(target=config.ALERTS_PORT, published=args.alerts.port)],
             volumes=[Volume(name=f"{_ALERTS}-data", target="/alertmanager")],
             memory_mb=64,
@@ -220,7 +229,7 @@ class Monitoring(pulumi.ComponentResource):
 
     def _facts(self) -> pulumi.Output[str]:
         """Return rules with the expiry of the certificates declared so far. The CA may issue more later."""
-        ends = {**self._args.certificates, **(self._args.authority.ends if self._args.authority else {})}
+        ends = {**self._args.certificates, **self._args.authority.ends}
         return pulumi.Output.all(*ends.values()).apply(
             lambda known: config.facts(dict(zip(ends, known, strict=True)))
         )
@@ -235,13 +244,13 @@ class Monitoring(pulumi.ComponentResource):
             _PROMETHEUS,
             args.place,
             args.image,
-            config.arguments(args.keep_days, args.keep_gb, f"http://{args.fqdn}:{args.port}"),
+            config.arguments(args.keep_days, args.keep_gb, f"https://{args.fqdn}:{args.port}"),
             env={"GOMEMLIMIT": f"{args.memory_mb * 9 // 10}MiB"},
             files=[
                 self._config_file("config", config.CONFIG, scrape_config),
                 self._config_file("alerts", config.ALERTS, _RULES.read_text("utf-8")),
                 self._config_file("pages", f"{config.PAGES}/index.html", config.pages()),
-                self._access,
+                *self._access,
                 self._secret_file("page-password", config.PAGE_WORD, self.password),
                 *self._scrape_credentials(),
                 *([self._config_file("own", config.OWN_RULES, args.rules)] if args.rules else []),
@@ -259,14 +268,16 @@ class Monitoring(pulumi.ComponentResource):
         """
         args = self._args
         key = made_password(f"{self._name}-grafana-key", self._child)
-        source = self.password.apply(lambda password: grafana.source(_PROMETHEUS, password))
+        source = pulumi.Output.all(self.password, args.authority.certificate).apply(
+            lambda both: grafana.source(_PROMETHEUS, *both)
+        )
         self._service(
             _GRAFANA,
             args.place,
             image,
             (),
             command=("/bin/sh", grafana.START),
-            env=grafana.environment(f"http://{args.fqdn}:{args.grafana.port}", args.grafana.memory_mb),
+            env=grafana.environment(f"https://{args.fqdn}:{args.grafana.port}", args.grafana.memory_mb),
             files=[
                 self._config_file("grafana-start", grafana.START, grafana.start()),
                 self._config_file("grafana-provider", grafana.PROVIDER, grafana.provider()),
@@ -277,6 +288,7 @@ class Monitoring(pulumi.ComponentResource):
                 self._secret_file("grafana-source", grafana.SOURCE, source, grafana.OWNER),
                 self._secret_file("grafana-password", grafana.WORD, self.password, grafana.OWNER),
                 self._secret_file("grafana-key", grafana.KEY, key, grafana.OWNER),
+                self._secret_file("grafana-https", config.IDENTITY, self._identity, grafana.OWNER),
             ],
             ports=[Port(target=grafana.PORT, published=args.grafana.port)],
             volumes=[Volume(name=f"{_GRAFANA}-data", target=grafana.DATA)],
@@ -290,8 +302,6 @@ class Monitoring(pulumi.ComponentResource):
             files.append(self._secret_file("stats-password", config.STATS_WORD, args.balancer_password))
         if args.consul_token is not None:
             files.append(self._secret_file("consul-token", config.CONSUL_WORD, args.consul_token))
-        if args.authority is None:
-            return files
         files.append(self._config_file("authority", config.AUTHORITY, args.authority.certificate))
         if args.etcd:
             issued = args.authority.issue(

@@ -28,6 +28,8 @@ STATS_WORD = "/run/secrets/monitoring_stats_password"
 CONSUL_WORD = "/run/secrets/monitoring_consul_token"
 AUTHORITY, CERTIFICATE = "/etc/prometheus/authority.pem", "/etc/prometheus/certificate.pem"
 KEY = "/run/secrets/monitoring_key.pem"
+#: The certificate and key of every service that takes the web password, in each of their containers.
+IDENTITY = "/run/secrets/monitoring_https.pem"
 
 #: Rule files: our alerts (services/monitoring/alerts.yml), values that only Pulumi knows, and the user's.
 ALERTS, FACTS = "/etc/prometheus/alerts.yml", "/etc/prometheus/facts.yml"
@@ -135,22 +137,22 @@ def configuration(targets: Targets, alertmanager: str) -> str:
 
     alertmanager: its `host:port`.
     """
-    login = {"username": PAGE_USER, "password_file": PAGE_WORD}
+    login = _login(PAGE_USER, PAGE_WORD)
     own = Target(name="prometheus", server=targets.place, address=f"127.0.0.1:{PAGE_PORT}")
     manager = Target(name="alertmanager", server=targets.place, address=alertmanager)
     checks = {"targets": [f"{targets.checks}:{METRICS_PORT}"], "labels": {"instance": targets.checks}}
     jobs: list[dict[str, Any]] = [
-        {**_members(targets), "basic_auth": login},
+        {**_members(targets), **login},
         _consistency(targets),
         {"job_name": "checks", "static_configs": [checks] if targets.checks else []},
         {"job_name": "server", "static_configs": _static(targets.servers)},
         {"job_name": "engine", "static_configs": _static(targets.engines), **_only(_DOCKER_METRICS)},
         *_services(targets),
         {"job_name": "aerospike", **_through(targets.aerospike_agent, targets.aerospike)},
-        {"job_name": "prometheus", "basic_auth": login, "static_configs": _static([own])},
+        {"job_name": "prometheus", **login, "static_configs": _static([own])},
         {
             "job_name": "alertmanager",
-            "basic_auth": login,
+            **login,
             "static_configs": _static([manager]),
             # Alertmanager has hundreds of internal metrics.
             **_only(_ALERTMANAGER_METRICS),
@@ -161,12 +163,19 @@ def configuration(targets: Targets, alertmanager: str) -> str:
         {
             "global": intervals,
             "rule_files": [ALERTS, FACTS, OWN_RULES],
-            "alerting": {
-                "alertmanagers": [{"basic_auth": login, "static_configs": [{"targets": [alertmanager]}]}]
-            },
+            "alerting": {"alertmanagers": [{**login, "static_configs": [{"targets": [alertmanager]}]}]},
             "scrape_configs": [job for job in jobs if job.get("static_configs") != []],
         }
     )
+
+
+def _login(user: str, password_file: str) -> dict[str, Any]:
+    """Return the part of a job that sends a password, and only to a server that it has verified."""
+    return {
+        "scheme": "https",
+        "tls_config": {"ca_file": AUTHORITY},
+        "basic_auth": {"username": user, "password_file": password_file},
+    }
 
 
 def _members(targets: Targets) -> dict[str, Any]:
@@ -212,9 +221,7 @@ def _services(targets: Targets) -> list[dict[str, Any]]:
             "job_name": "load-balancer",
             # Unused server slots would be nine tenths of all metrics.
             "params": {"no-maint": ["1"]},
-            "scheme": "https",
-            "tls_config": {"ca_file": AUTHORITY},
-            "basic_auth": {"username": STATS_USER, "password_file": STATS_WORD},
+            **_login(STATS_USER, STATS_WORD),
             "static_configs": _static(targets.balancers),
         },
         {
@@ -304,13 +311,18 @@ def members_access(password: str, *, verifies: bool = False) -> str:
 
 
 def page_access(password: str, salt: str) -> str:
-    """Return the web configuration: one user, with a bcrypt hash of the password.
+    """Return the web configuration: TLS, and one user with a bcrypt hash of the password.
 
     salt: any text. The same salt gives the same hash, so that the file stays unchanged between runs.
     """
     digest = base64.b64encode(hashlib.sha256(salt.encode()).digest()[:16]).rstrip(b"=")
     bcrypt_salt = b"$2b$10$" + digest.translate(bytes.maketrans(_BASE64, _BCRYPT))
-    return as_json({"basic_auth_users": {PAGE_USER: bcrypt.hashpw(password.encode(), bcrypt_salt).decode()}})
+    return as_json(
+        {
+            "tls_server_config": {"cert_file": IDENTITY, "key_file": IDENTITY},
+            "basic_auth_users": {PAGE_USER: bcrypt.hashpw(password.encode(), bcrypt_salt).decode()},
+        }
+    )
 
 
 def as_json(content: Any) -> str:

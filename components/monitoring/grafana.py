@@ -5,7 +5,7 @@ Written from the documentation and source of Grafana 13.3, and not tested agains
 
 from pathlib import Path
 
-from components.monitoring.config import PAGE_PORT, PAGE_USER, as_json
+from components.monitoring.config import IDENTITY, PAGE_PORT, PAGE_USER, as_json
 
 PORT = 3000
 #: The uid that the image runs as, which must be able to read the files.
@@ -34,6 +34,9 @@ def environment(url: str, memory_mb: int) -> dict[str, str]:
         "GF_SECURITY_ADMIN_PASSWORD": f"$__file{{{WORD}}}",
         "GF_SECURITY_ADMIN_USER": PAGE_USER,
         "GF_SECURITY_SECRET_KEY": f"$__file{{{KEY}}}",
+        "GF_SERVER_CERT_FILE": IDENTITY,
+        "GF_SERVER_CERT_KEY": IDENTITY,
+        "GF_SERVER_PROTOCOL": "https",
         "GF_SERVER_ROOT_URL": url,
         # For Grafana's main process. The data source plugins get the other half.
         "GOMEMLIMIT": f"{memory_mb // 2}MiB",
@@ -41,20 +44,23 @@ def environment(url: str, memory_mb: int) -> dict[str, str]:
     }
 
 
-def source(prometheus: str, password: str) -> str:
-    """Return the provisioning file of the data source. `prometheus` is its name on the overlay network."""
+def source(prometheus: str, password: str, authority: str) -> str:
+    """Return the provisioning file of the data source.
+
+    prometheus: its name on the overlay network. authority: the CA certificate that verifies it.
+    """
     datasource = {
         "name": "Prometheus",
         "uid": "galera-swarm",
         "type": "prometheus",
         "access": "proxy",
-        "url": f"http://{prometheus}:{PAGE_PORT}",
+        "url": f"https://{prometheus}:{PAGE_PORT}",
         "isDefault": True,
         "basicAuth": True,
         "basicAuthUser": PAGE_USER,
-        "jsonData": {"timeInterval": "15s"},
+        "jsonData": {"timeInterval": "15s", "tlsAuthWithCACert": True},
         # Grafana expands $NAME in any value from the environment.
-        "secureJsonData": {"basicAuthPassword": password.replace("$", "$$")},
+        "secureJsonData": {"basicAuthPassword": password.replace("$", "$$"), "tlsCACert": authority},
     }
     return as_json({"apiVersion": 1, "prune": True, "datasources": [datasource]})
 

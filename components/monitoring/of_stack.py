@@ -62,7 +62,7 @@ def declare_monitoring(
             certificates=infra.certificate_ends,
             backups=settings.backup.enabled or settings.database.replicate_from is not None,
             queries=settings.database.query_statistics,
-            authority=infra.authority if settings.etcd.enabled or consul or balancer else None,
+            authority=infra.authority,
             etcd=settings.etcd.enabled,
             consul_token=consul.metrics_token if consul else None,
             password=section.password.get_secret_value() if section.password else None,
@@ -81,7 +81,7 @@ def declare_monitoring(
 
 def _output(section: MonitoringSection, host: ServiceHost) -> dict[str, pulumi.Input[str]]:
     def url(port: int, path: str = "") -> pulumi.Output[str]:
-        return pulumi.Output.concat("http://", host.private_ip, f":{port}{path}")
+        return pulumi.Output.concat("https://", host.private_ip, f":{port}{path}")
 
     return {
         "server": host.hostname,

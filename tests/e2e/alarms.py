@@ -5,10 +5,12 @@ import json
 import re
 import time
 import urllib.request
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
+from typing import Any
 
 from components.monitoring.config import PAGE_USER
+from tests import https
 from tests.e2e.cloud import ROOT
 
 RULES = ROOT / "galera_swarm" / "services" / "monitoring" / "alerts.yml"
@@ -110,7 +112,6 @@ FIRED = {
     "KeepsRestarting": ("etcd killed five times, one after another", _STACK, "test_services_that_fail"),
     "CertificateEnds": ("a certificate that ends in 20 days", _MEMBERS, "test_what_surrounds_the_members"),
 }
-_PLAINLY = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def hasty_rules() -> str:
@@ -124,6 +125,13 @@ class Alarms:
 
     url: str
     password: str
+    authority: str | None = None
+
+    @classmethod
+    def of_stack(cls, outputs: Mapping[str, Any]) -> Alarms:
+        """Return the client of a stack. One of an earlier release has no TLS, and no output `authority`."""
+        url = outputs["monitoring"]["alerts"]
+        return cls(url=url, password=outputs["monitoringPassword"], authority=outputs.get("authority"))
 
     def there(self) -> dict[str, bool]:
         """Return the active alerts, and whether each is sent to receivers."""
@@ -131,7 +139,7 @@ class Alarms:
         asked = urllib.request.Request(
             f"{self.url}/api/v2/alerts", headers={"Authorization": f"Basic {login}"}
         )
-        with _PLAINLY.open(asked, timeout=10) as answer:
+        with https.opener(self.authority).open(asked, timeout=10) as answer:
             found = json.load(answer)
         notified: dict[str, bool] = {}
         for alert in found:

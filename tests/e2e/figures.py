@@ -6,15 +6,15 @@ import json
 import re
 import urllib.parse
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from components.monitoring.config import OVERVIEW, PAGE_USER
+from tests import https
 from tests.e2e.cloud import ROOT
 
 DASHBOARDS = ROOT / "galera_swarm" / "services" / "monitoring" / "dashboards"
-_PLAINLY = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -23,13 +23,20 @@ class Figures:
 
     url: str
     password: str
+    authority: str | None = None
+
+    @classmethod
+    def of_stack(cls, outputs: Mapping[str, Any], page: str = "url") -> Figures:
+        """Return the client of a stack. One of an earlier release has no TLS, and no output `authority`."""
+        url = outputs["monitoring"][page]
+        return cls(url=url, password=outputs["monitoringPassword"], authority=outputs.get("authority"))
 
     def read(self, path: str, **parameters: str) -> str:
         """Return the text at any path."""
         login = base64.b64encode(f"{PAGE_USER}:{self.password}".encode()).decode()
         address = f"{self.url}/{path}?{urllib.parse.urlencode(parameters)}"
         asked = urllib.request.Request(address, headers={"Authorization": f"Basic {login}"})
-        with _PLAINLY.open(asked, timeout=20) as answer:
+        with https.opener(self.authority).open(asked, timeout=20) as answer:
             return str(answer.read().decode())
 
     def ask(self, path: str, **parameters: str) -> Any:

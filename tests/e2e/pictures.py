@@ -81,14 +81,14 @@ def take(outputs: Mapping[str, Any], folder: Path, scratch: Path) -> None:
     """Photograph the pages of a stack that runs."""
     folder.mkdir(exist_ok=True)
     scratch.mkdir(exist_ok=True)
-    login = f"http://{outputs['monitoring']['user']}:{quote(outputs['monitoringPassword'], safe='')}@"
-    page = outputs["monitoring"]["overview"].replace("http://", login)
+    login = f"https://{outputs['monitoring']['user']}:{quote(outputs['monitoringPassword'], safe='')}@"
+    page = outputs["monitoring"]["overview"].replace("https://", login)
     first = {
         "member": outputs["database"]["endpoints"][0]["member"],
         "server": outputs["servers"][0]["hostname"],
         "service": "load-balancer",
     }
-    with browser(scratch / "browser") as window:
+    with browser(scratch / "browser", "ignore-certificate-errors") as window:
         for name, (shown, how) in SHOWN.items():
             asked = {"show": shown, "name": first[shown]} if shown else {}
             window.open(f"{page}?{urlencode({**asked, 'for': '10m'})}")

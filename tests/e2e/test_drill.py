@@ -58,7 +58,7 @@ def databases(site: Site) -> set[str]:
 
 def silences(site: Site) -> dict[str, str]:
     """Return the alerts of each active silence of a drill, by its ID."""
-    manager = Figures(url=site.outputs["monitoring"]["alerts"], password=site.outputs["monitoringPassword"])
+    manager = Figures.of_stack(site.outputs, "alerts")
     active = [
         silence
         for silence in json.loads(manager.read("api/v2/silences"))

@@ -106,7 +106,7 @@ def test_a_refresh_hides_nothing() -> None:
 
 
 def test_a_new_root_password_rolls_out_without_an_alert(outputs: dict[str, Any]) -> None:
-    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    figures = Figures.of_stack(outputs)
     firing = 'ALERTS{alertstate="firing", alertname!="DiskFillsUp"}'
     await_condition("no alert", lambda: not figures.ask("query", query=firing)["result"], 180, every=3)
     begun = time.time()
@@ -188,10 +188,10 @@ def test_a_renamed_host_and_a_desynced_member() -> None:
 
 
 def test_servers_that_forward_nothing(outputs: dict[str, Any]) -> None:
-    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    figures = Figures.of_stack(outputs)
     await_condition("every address", lambda: not figures.of("galera_swarm_address_down"), 90, every=3)
     server = next(server for server in SERVERS if server != outputs["monitoring"]["server"])
-    diary = Diary(Alarms(url=outputs["monitoring"]["alerts"], password=outputs["monitoringPassword"]))
+    diary = Diary(Alarms.of_stack(outputs))
     diary.caused("IP forwarding switched off", "AddressDown")
     on_node(server, "echo 0 >/proc/sys/net/ipv4/ip_forward")
     try:

@@ -148,7 +148,7 @@ def test_restic_opens_the_repository_as_the_manual_says(site: Site) -> None:
 
 
 def test_monitoring_sees_members_servers_load_balancers_and_backups(outputs: dict[str, Any]) -> None:
-    prometheus = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    prometheus = Figures.of_stack(outputs)
     jobs = dict.fromkeys(("member", "consistency", "server", "engine", "load-balancer"), 3)
     expected = jobs | dict.fromkeys(("checks", "prometheus", "alertmanager"), 1)
 

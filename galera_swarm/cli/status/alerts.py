@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 
+from galera_swarm.cli.client.alertmanager import AUTHORITY, HAS_TLS
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.status.view import View
 from galera_swarm.workstation.terminal.device import Text
@@ -20,20 +21,24 @@ PATIENCE_SECONDS = 8.0
 UNSENT = "AlertsUnsent"
 #: How long each firing alert has been active, in seconds.
 QUERY = '(time() - ALERTS_FOR_STATE) and ignoring (alertstate) ALERTS{alertstate="firing"}'
-#: promtool's HTTP configuration, with the password file inside Prometheus' container.
-LOGIN = '{"basic_auth": {"username": "admin", "password_file": "/run/secrets/monitoring_page_password"}}'
+#: promtool's HTTP configuration, with files inside Prometheus' container.
+_PLAIN_LOGIN = {"basic_auth": {"username": "admin", "password_file": "/run/secrets/monitoring_page_password"}}
+LOGIN = {**_PLAIN_LOGIN, "tls_config": {"ca_file": AUTHORITY}}
 #: The query runs inside that container, because the port may be closed to this machine.
 QUESTION = (
     # Killing `docker exec` would leave the program running inside the container.
     *("timeout", f"{PATIENCE_SECONDS:.0f}"),
     *("promtool", "query", "instant", "--http.config.file=/dev/stdin", "--format=json"),
-    *("http://127.0.0.1:9090", QUERY),
 )
+_INSIDE = f"""
+if {HAS_TLS}; then scheme=https login={shlex.quote(json.dumps(LOGIN))}
+else scheme=http login={shlex.quote(json.dumps(_PLAIN_LOGIN))}; fi
+printf %s "$login" | {shlex.join(QUESTION)} "$scheme://127.0.0.1:9090" {shlex.quote(QUERY)}
+"""
 #: The script that runs the query on the server.
 ASK = f"""
 {require_container("monitoring")}
-printf %s {shlex.quote(LOGIN)} |
-    timeout {1.5 * PATIENCE_SECONDS:.0f} docker exec -i "$c" {shlex.join(QUESTION)}
+timeout {1.5 * PATIENCE_SECONDS:.0f} docker exec "$c" sh -c {shlex.quote(_INSIDE)}
 """
 #: 124 and 143 are the exit statuses of GNU's `timeout` and of BusyBox's, which the upstream image has.
 _FAULTS = {NOT_RUNNING: "not running", 124: "no answer", 143: "no answer"}

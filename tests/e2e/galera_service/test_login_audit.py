@@ -9,6 +9,7 @@ import pytest
 from components.monitoring import config
 from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT
 from galera_swarm.services.replication.replication_agent.server import Login
+from tests import https
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import Members, address_of, eventually
 from tests.e2e.galera_service.watching import PASSWORD, SECTION, Watching
@@ -29,7 +30,8 @@ def metrics(members: Members) -> list[str]:
     """Return the metrics as Prometheus would scrape them; none while the exporter starts."""
     host = address_of(f"{members.prefix}-members", members.prefix)
     login = {"Authorization": "Basic " + base64.b64encode(f"{config.PAGE_USER}:{PASSWORD}".encode()).decode()}
-    with suppress(OSError), closing(http.client.HTTPConnection(host, config.MEMBERS_PORT, 60)) as exporter:
+    exporter = http.client.HTTPSConnection(host, config.MEMBERS_PORT, timeout=60, context=https.trusting())
+    with suppress(OSError), closing(exporter):
         exporter.request("GET", f"/probe?target={members.address(1)}:{EXTRA_PORT}", headers=login)
         return exporter.getresponse().read().decode().splitlines()
     return []

@@ -256,7 +256,7 @@ def a_person_understands(watching: Watching) -> None:
     assert (mail["to"], mail["tls"]) == (["dba@example.com", "boss@example.com"], True)
     lines = str(mail["text"]).splitlines()
     assert (lines[0], lines[2]) == (summary, f"  what to do  {helps}")
-    assert "http://db-1.test:9093" in lines
+    assert "https://db-1.test:9093" in lines
     posts = [
         letter["post"]["commonAnnotations"] for letter in watching.letters() if letter.get("path") == "/a-key"
     ]

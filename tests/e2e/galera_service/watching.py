@@ -62,7 +62,7 @@ class Watching:
             build_image(image)
         self.let_in(numbers[0])
         self.balancers.start(2)
-        page = {config.PAGE_ACCESS: config.page_access(PASSWORD, "salt")}
+        page = self._access()
         self.start_exporter()
         disk = f"--tmpfs={config.DISKS}/data:size=10m"
         self._run("server", SECTION.server_image, config.SERVER_ARGUMENTS, {}, disk, *self.metrics)
@@ -70,7 +70,7 @@ class Watching:
         self._run(
             "alerts",
             SECTION.alert_image,
-            config.alert_arguments("http://db-1.test:9093"),
+            config.alert_arguments("https://db-1.test:9093"),
             receivers,
             f"--env=SSL_CERT_FILE={_TRUSTED}",
         )
@@ -86,14 +86,19 @@ class Watching:
             config.PAGE_WORD: PASSWORD,
             config.STATS_WORD: STATS_WORD,
         }
-        arguments = config.arguments(SECTION.keep_days, SECTION.keep_gb, "http://db-1.test:9090")
+        arguments = config.arguments(SECTION.keep_days, SECTION.keep_gb, "https://db-1.test:9090")
         self._run("prometheus", SECTION.image, arguments, files)
 
-    def start_exporter(self) -> None:
-        access = {
+    def _access(self) -> dict[str, str]:
+        """Return the files of a service that takes the password."""
+        names = (f"{self.members.prefix}-{role}" for role in ("prometheus", "alerts", "members"))
+        return {
             config.PAGE_ACCESS: config.page_access(PASSWORD, "salt"),
-            config.MEMBERS_ACCESS: config.members_access(_ACCOUNT_WORD),
+            config.IDENTITY: https.identity(*names),
         }
+
+    def start_exporter(self) -> None:
+        access = {**self._access(), config.MEMBERS_ACCESS: config.members_access(_ACCOUNT_WORD)}
         self._run("members", SECTION.member_image, config.MEMBERS_ARGUMENTS, access)
 
     def let_in(self, number: int) -> None:
@@ -107,11 +112,12 @@ class Watching:
             **{path: grafana.dashboard(name) for name, path in grafana.dashboards().items()},
             grafana.START: grafana.start(),
             grafana.PROVIDER: grafana.provider(),
-            grafana.SOURCE: grafana.source(f"{self.members.prefix}-prometheus", PASSWORD),
+            grafana.SOURCE: grafana.source(f"{self.members.prefix}-prometheus", PASSWORD, https.AUTHORITY),
+            config.IDENTITY: https.identity(),
             grafana.WORD: PASSWORD,
             grafana.KEY: "a-key",
         }
-        settings = grafana.environment("http://db-1.test:3000", 512)
+        settings = grafana.environment("https://db-1.test:3000", 512)
         given = [f"--env={name}={value}" for name, value in settings.items()]
         self._run("grafana", image, (grafana.START,), files, "--entrypoint=/bin/sh", *given)
 
@@ -224,7 +230,7 @@ class Watching:
         docker("kill", "--signal=HUP", f"{self.members.prefix}-prometheus")
 
     def _page(self, role: str, port: int) -> str:
-        return f"http://{address_of(f'{self.members.prefix}-{role}', self.members.prefix)}:{port}"
+        return f"https://{address_of(f'{self.members.prefix}-{role}', self.members.prefix)}:{port}"
 
     @property
     def figures(self) -> Figures:

@@ -152,14 +152,14 @@ def backup_command(stack: Stack, *words: str) -> str:
 
 def scraped(outputs: dict[str, Any], at: float) -> dict[tuple[str, str], str]:
     """Return Prometheus' sample of `up` for each job and instance at that time."""
-    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    figures = Figures.of_stack(outputs)
     found = figures.ask("query", query="up", time=str(at))["result"]
     return {(sample["metric"]["job"], sample["metric"]["instance"]): sample["value"][1] for sample in found}
 
 
 def await_all_scraped(outputs: dict[str, Any]) -> None:
     """Asks for the current targets. After a restart, a query returns former ones for five more minutes."""
-    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    figures = Figures.of_stack(outputs)
     failing: list[str] = []
 
     def all_up() -> bool:

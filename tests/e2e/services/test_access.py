@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from components.host import DiskPlan
+from components.monitoring.config import AUTHORITY
 from components.preflight.facts import Facts, facts_script
 from galera_swarm.sandbox.nodes.networks import PLANS
 from tests.e2e.cloud import node_container, on_node
@@ -68,10 +69,13 @@ def test_the_installer_is_closed(outputs: dict[str, Any], path: str) -> None:
 
 
 def test_the_members_metrics_need_the_password(outputs: dict[str, Any]) -> None:
-    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    figures = Figures.of_stack(outputs)
     await_condition("a scrape", lambda: figures.of("mysql_up") == {"galera-1": 1}, timeout=120, every=2)
-    fetch = "wget -q -O /dev/null http://monitoring-members:9104/probe?target=galera-1:3316"
-    assert "401" in on_node(SERVER, f"docker exec $(docker ps -qf name=monitoring-alerts) {fetch} 2>&1 || :")
+    fetch = "promtool query instant --http.config.file=/dev/stdin https://monitoring-members:9104 up"
+    trust = f"echo 'tls_config: {{ca_file: {AUTHORITY}}}'"
+    assert "401" in on_node(
+        SERVER, f"{trust} | docker exec -i $(docker ps -qf 'name=^monitoring[.]') {fetch} 2>&1 || :"
+    )
 
 
 @pytest.mark.usefixtures("stack")

@@ -49,7 +49,7 @@ def outputs(stack: Stack) -> dict[str, Any]:
 @pytest.fixture(scope="module")
 def diary(outputs: dict[str, Any]) -> Iterator[Diary]:
     """Yield an alert diary, with the shipped rules replaced by faster ones."""
-    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    figures = Figures.of_stack(outputs)
     await_condition("everybody answers", lambda: set(figures.of("up").values()) == {1.0}, timeout=120)
     rules = base64.b64encode(hasty_rules().encode()).decode()
     shipped = "docker service inspect monitoring --format '{{range .Spec.TaskTemplate.ContainerSpec.Configs}}"
@@ -59,7 +59,7 @@ def diary(outputs: dict[str, Any]) -> Iterator[Diary]:
         f"echo {rules} | base64 -d | docker config create hasty - && docker service update --quiet"
         f" --config-rm $({shipped}) --config-add source=hasty,target={ALERTS} monitoring",
     )
-    made = Diary(Alarms(url=outputs["monitoring"]["alerts"], password=outputs["monitoringPassword"]))
+    made = Diary(Alarms.of_stack(outputs))
     await_condition("no alert", lambda: made.alarms.there() == {}, timeout=180)
     yield made
     print(f"\n{made}")
@@ -122,7 +122,7 @@ def test_monitoring_costs_little(outputs: dict[str, Any]) -> None:
 
 
 def test_every_metric_of_the_dashboards_is_there(outputs: dict[str, Any], diary: Diary) -> None:
-    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    figures = Figures.of_stack(outputs)
     chosen = {"member": "galera-1", "server": FIRST}
     await_condition("an answer to every query", lambda: not figures.unanswered(**chosen), timeout=120)
 
@@ -130,7 +130,7 @@ def test_every_metric_of_the_dashboards_is_there(outputs: dict[str, Any], diary:
 def test_docker_daemons_report_their_containers_and_their_swarm(
     outputs: dict[str, Any], diary: Diary
 ) -> None:
-    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    figures = Figures.of_stack(outputs)
     running = 'engine_daemon_container_states_containers{state="running"}'
     await_condition(
         "the containers that there are",
@@ -155,7 +155,7 @@ def test_services_that_fail(outputs: dict[str, Any], diary: Diary) -> None:
     diary.caused("all replicas of the site stopped", "SiteDown")
     on_node(FIRST, f"docker service scale --detach {' '.join(f'{name}=0' for name in sites)}")
     diary.caused("etcd killed five times, one after another", "KeepsRestarting")
-    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    figures = Figures.of_stack(outputs)
     for _ in range(5):  # one more than needed: a busy Prometheus may skip an evaluation
         began = figures.of("process_start_time_seconds")["etcd-2"]
         on_node(SECOND, "kill -9 $(pidof etcd)")
@@ -231,5 +231,5 @@ def test_two_of_three_servers_lost(outputs: dict[str, Any], diary: Diary) -> Non
     boot_servers(node_container(FIRST), node_container(SECOND))
     diary.healed(*causes, *followers)
     diary.await_gone(*causes, *followers, seconds=400)
-    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    figures = Figures.of_stack(outputs)
     await_condition("everybody answers", lambda: set(figures.of("up").values()) == {1.0}, timeout=120)

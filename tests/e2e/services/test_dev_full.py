@@ -68,7 +68,7 @@ def test_everything_is_up_and_on_one_screen(stack: Stack, outputs: dict[str, Any
 
 
 def test_everything_has_its_metrics(outputs: dict[str, Any]) -> None:
-    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    figures = Figures.of_stack(outputs)
     await_condition("everybody answers", lambda: set(figures.of("up").values()) == {1.0}, timeout=60)
     chosen = {"member": "shop-1", "server": "full-1"}
     await_condition("an answer to every query", lambda: not figures.unanswered(**chosen), timeout=90)

@@ -24,6 +24,7 @@ from galera_swarm.cli.operations.planned_work import LEASE_SECONDS, SETTLE_SECON
 from galera_swarm.sandbox.nodes.layout import PRIVATE_GATEWAY
 from galera_swarm.settings import stack_file
 from tests import certificate_chain as chain
+from tests import https
 from tests.e2e.cloud import bring_images, guests, on_node
 from tests.e2e.fake_receivers import SERVICES, FakeReceivers, fake_receivers
 from tests.e2e.figures import Figures
@@ -85,12 +86,12 @@ def outputs(receivers: FakeReceivers) -> Iterator[dict[str, Any]]:
 
 
 def prometheus(outputs: dict[str, Any]) -> Figures:
-    return Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    return Figures.of_stack(outputs)
 
 
 def silences(outputs: dict[str, Any]) -> list[dict[str, Any]]:
     """Return the silences, oldest first."""
-    manager = Figures(url=outputs["monitoring"]["alerts"], password=outputs["monitoringPassword"])
+    manager = Figures.of_stack(outputs, "alerts")
     return sorted(json.loads(manager.read("api/v2/silences")), key=lambda silence: silence["startsAt"])
 
 
@@ -161,7 +162,7 @@ def test_a_statement_in_an_alert_stays_text(outputs: dict[str, Any], receivers: 
     request = urllib.request.Request(
         f"{outputs['monitoring']['alerts']}/api/v2/alerts", json.dumps([alert]).encode(), headers
     )
-    urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30).close()
+    https.opener(outputs["authority"]).open(request, timeout=30).close()
 
     def got(name: str) -> Any:
         return next(

@@ -88,7 +88,7 @@ def all_is_well(stack: Stack, outputs: dict[str, Any]) -> None:
         command = [str(ROOT / "tools" / "cli"), job, "--stack", stack.name]
         done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=300, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
-    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    figures = Figures.of_stack(outputs)
     await_condition("everybody answers", lambda: set(figures.of("up").values()) == {1.0}, timeout=90)
     assert set(figures.of("mysql_up").values()) == {1.0}
     await_condition("every service well", lambda: is_whole(status(stack)), timeout=120, every=2)

@@ -15,6 +15,7 @@ from galera_swarm.settings.model.monitoring import Alerts
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.own_certificate import OWN, OWN_ENDS
 from tests.unit.components.stacks import (
+    CERTIFICATE,
     CONFIG,
     NO_TLS,
     ROOT,
@@ -186,7 +187,9 @@ def test_grafana_finds_figures_and_dashboards_from_the_first_minute(stacks: Stac
     files = {file["fileName"]: file for file in container["configs"] + container["secrets"]}
     assert container["commands"] == ["/bin/sh", grafana.START]
     (source,) = json.loads(text(engine, SECRET, "monitoring-grafana-source"))["datasources"]
-    assert source["url"] == "http://monitoring:9090"
+    assert source["url"] == "https://monitoring:9090"
+    assert source["secureJsonData"]["tlsCACert"] == engine.outputs["authority"]
+    assert {container["env"][f"GF_SERVER_CERT_{part}"] for part in ("FILE", "KEY")} <= set(files)
     assert source["secureJsonData"]["basicAuthPassword"] == "a$$HOME$$$$word", "it would expand $HOME"
     (provider,) = json.loads(text(engine, CONFIG, "monitoring-grafana-provider"))["providers"]
     boards = {path for path in files if path.startswith(provider["options"]["path"])}
@@ -251,6 +254,27 @@ def test_query_statistics_reach_the_members_the_exporter_and_its_account(stacks:
     assert grant == {"on": "performance_schema.events_statements_summary_by_digest", "privileges": ["SELECT"]}
 
 
+def test_prometheus_sends_passwords_only_to_verified_servers(on: FakeEngine) -> None:
+    whole = json.loads(text(on, CONFIG, "monitoring-config"))
+    logins = [
+        job for job in whole["scrape_configs"] + whole["alerting"]["alertmanagers"] if "basic_auth" in job
+    ]
+    assert len(logins) == 5
+    (trusted,) = {job["tls_config"]["ca_file"] for job in logins}
+    assert {job["scheme"] for job in logins} == {"https"}
+    assert trusted in str(on[SERVICE, "monitoring"].plain["taskSpec"]["containerSpec"]["configs"])
+
+
+@pytest.mark.parametrize("service", ["monitoring", "monitoring-alerts", "monitoring-members"])
+def test_whatever_takes_the_password_has_a_certificate_for_its_name(on: FakeEngine, service: str) -> None:
+    served = json.loads(text(on, SECRET, "monitoring-page-access"))["tls_server_config"]
+    secrets = on[SERVICE, service].plain["taskSpec"]["containerSpec"]["secrets"]
+    assert set(served.values()) <= {file["fileName"] for file in secrets}
+    issued = on[CERTIFICATE, "monitoring-https"].plain
+    assert service in issued["dns_names"]
+    assert on.outputs["monitoring"]["url"] in {f"https://{address}:9090" for address in issued["addresses"]}
+
+
 def test_passwords_are_in_secrets_only(on: FakeEngine) -> None:
     shown = json.dumps([resource.plain for resource in on.of_type(SERVICE, CONFIG)], default=str)
     assert "hush" not in shown
@@ -278,14 +302,19 @@ def test_the_expiry_of_every_certificate_is_exported(
 ) -> None:
     engine = stacks.deployed({**ON, **NO_BALANCER, **changes})
     (group,) = json.loads(text(engine, CONFIG, "monitoring-facts"))["groups"]
-    assert {rule["labels"]["certificate"] for rule in group["rules"]} == names
+    assert {rule["labels"]["certificate"] for rule in group["rules"]} == {
+        "authority",
+        "monitoring-https",
+        *names,
+    }
 
 
 def test_the_expiry_of_the_users_certificate_is_exported(stacks: Stacks) -> None:
     engine = stacks.deployed({**ON, **NO_BALANCER, "database.tls": {**OWN, "members": "none"}})
     (group,) = json.loads(text(engine, CONFIG, "monitoring-facts"))["groups"]
     given = {rule["labels"]["certificate"]: rule["expr"] for rule in group["rules"]}
-    assert given == {"database.tls.certificate": f"vector({OWN_ENDS.timestamp():.0f})"}
+    assert given.keys() == {"database.tls.certificate", "authority", "monitoring-https"}
+    assert given["database.tls.certificate"] == f"vector({OWN_ENDS.timestamp():.0f})"
 
 
 def test_the_page_knows_its_password_by_the_same_hash_each_time() -> None:

@@ -10,6 +10,7 @@ import json
 import os
 import re
 import signal
+import ssl
 import sys
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -54,7 +55,13 @@ def answer_of(source: dict[str, Any]) -> str:
     """Query a data source with its provisioned credentials, and describe the result."""
     login = f"{source['basicAuthUser']}:{expanded(source['secureJsonData']['basicAuthPassword'])}"
     headers = {"Authorization": f"Basic {base64.b64encode(login.encode()).decode()}"}
-    asked = http.client.HTTPConnection(expanded(source["url"]).removeprefix("http://"), timeout=5)
+    authority = source["secureJsonData"]["tlsCACert"] if source["jsonData"].get("tlsAuthWithCACert") else None
+    scheme, _, address = expanded(source["url"]).partition("://")
+    asked = (
+        http.client.HTTPSConnection(address, timeout=5, context=ssl.create_default_context(cadata=authority))
+        if scheme == "https"
+        else http.client.HTTPConnection(address, timeout=5)
+    )
     try:
         asked.request("GET", "/api/v1/query?query=up", headers=headers)
         answer = asked.getresponse()
@@ -108,7 +115,14 @@ def main(words: list[str]) -> int:
             _STORE.write_text(setting("GF_SECURITY_ADMIN_PASSWORD", "admin"))
         print(NOTICE)
         signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # the first process of a container ignores it
-        ThreadingHTTPServer(("", 3000), Page).serve_forever()
+        server = ThreadingHTTPServer(("", 3000), Page)
+        if setting("GF_SERVER_PROTOCOL") == "https":
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(setting("GF_SERVER_CERT_FILE"), setting("GF_SERVER_CERT_KEY"))
+            server.socket = context.wrap_socket(
+                server.socket, server_side=True, do_handshake_on_connect=False
+            )
+        server.serve_forever()
     if words[:1] == ["cli"] and words[-2:] == ["reset-admin-password", "--password-from-stdin"]:
         return reset_password()
     sys.stderr.write(f"the fake Grafana does not know: {' '.join(words)}\n")

@@ -78,7 +78,7 @@ def test_a_query_without_an_answer_leaves_nothing_running(tmp_path: Path) -> Non
     """As with real Docker, killing this fake client does not stop the program."""
     programs = {
         "docker": """[ "$1" = exec ] || { echo container; exit; }
-            shift 3; setsid "$@" & wait $!""",
+            shift 2; setsid "$@" & wait $!""",
         "promtool": 'echo $$ >"$HERE/running"; exec sleep 60',
     }
     for name, text in programs.items():
@@ -98,4 +98,5 @@ def test_the_server_with_prometheus_is_asked(outputs: dict[str, Any], places: li
 
 def test_it_logs_in_as_the_page_wants_it() -> None:
     login = {"username": config.PAGE_USER, "password_file": config.PAGE_WORD}
-    assert json.loads(LOGIN) == {"basic_auth": login}
+    assert {"basic_auth": login, "tls_config": {"ca_file": config.AUTHORITY}} == LOGIN
+    assert f"[ -e {config.IDENTITY} ]" in ASK
