@@ -10,6 +10,7 @@ import pulumi
 from components.host import DiskPlan, EnginePlan, ExistingPlan, FirewallPlan, HostPlan, TimePlan
 from components.host.images import RegistryAccount
 from galera_swarm.settings import Server, Settings, writers
+from galera_swarm.settings.held_ports import held_ports
 from galera_swarm.settings.model.host import DataDisk
 from galera_swarm.settings.ports import client_ports, peer_ports
 from providers.softlayer import VirtualGuestArgs, mark_of
@@ -77,7 +78,7 @@ def keyless_order(settings: Settings, server: Server) -> GuestInputs:
 
 def host_plan(settings: Settings, server: Server) -> HostPlan:
     """Return a server's preparation plan. Its disk, time servers and ports may differ from the others'."""
-    host = settings.host
+    host, held = settings.host, held_ports(settings)
     public = [port for service in settings.services.values() for port in service.public_ports]
     public += [port.port for port in host.public_ports if port.port not in public]
     return HostPlan(
@@ -94,9 +95,12 @@ def host_plan(settings: Settings, server: Server) -> HostPlan:
         ),
         firewall=FirewallPlan(
             enabled=host.firewall,
-            public_ports=tuple(port for port in public if not host.has_sources(port)),
+            public_ports=tuple(port for port in public if not host.has_sources(port) and port not in held),
             public_sources=tuple(
-                (port.port, source) for port in host.public_ports for source in port.sources
+                (port.port, source)
+                for port in host.public_ports
+                for source in port.sources
+                if port.port not in held
             ),
             restrict_private=bool(host.trusted_subnets),
             trusted_subnets=host.trusted_subnets,

@@ -20,7 +20,7 @@ from components.stack_infrastructure import declare_infrastructure
 from components.stack_services import Services, declare_services
 from components.stack_topology import guard_topology, planned_topology, record_topology
 from components.swarm_api import check_environment
-from galera_swarm.settings import Settings
+from galera_swarm.settings import Settings, held_ports
 from providers.topology import TopologyArgs
 
 #: Called with the settings, the planned topology, and a reference to the stack as last deployed.
@@ -72,5 +72,11 @@ def _export_outputs(infra: Infrastructure, services: Services, fleet: Fleet) -> 
     )
     if services.etcd:
         export_etcd(infra, services.etcd)
+    if held := held_ports.held_ports(infra.settings):
+        pulumi.export(held_ports.OUTPUT, held)
+        pulumi.log.warn(
+            f"the public port {' and '.join(map(str, held))} opens in a second run, once the members require"
+            " TLS; `galera-swarm up` starts that by itself, plain `pulumi up` has to be repeated"
+        )
     if infra.used_authority:
         pulumi.export("authority", infra.used_authority.certificate)  # plain PEM, to be saved to a file

@@ -13,6 +13,7 @@ import pulumi
 from components.certificate_authority import CertificateAuthority, CertificateAuthorityArgs
 from components.container_parts import Volume
 from components.infrastructure import Infrastructure, ServiceHost
+from galera_swarm.settings.held_ports import demanding_servers
 from galera_swarm.settings.model import database_names
 from providers.galera import TlsDemand, TlsFiles, TlsFilesArgs
 from providers.galera.tls_files import DEMANDED, VERIFIED_BY, WANTED
@@ -105,15 +106,20 @@ def _volume(cluster_name: str) -> str:
 
 
 def demand_tls(infra: Infrastructure, after: Sequence[pulumi.Resource]) -> list[TlsDemand]:
-    """With `clients: required`, make members refuse plaintext clients once `after` is ready."""
+    """With `clients: required`, make members refuse plaintext clients once `after` is ready.
+
+    If others already do, a new server's member does not wait for that: a public port may lead to it.
+    """
     database = infra.settings.database
     if database.tls.clients != "required":
         return []
     volume, demands = _volume(database.cluster_name), []
+    is_demanded = bool(demanding_servers(infra.settings))
     for name in dict.fromkeys(member.server.name for member in infra.settings.members):
         host = infra.hosts[name]
         args = TlsFilesArgs(ssh=host.ssh, server_id=host.server_id, volume=volume, files={DEMANDED: ""})
-        options = pulumi.ResourceOptions(depends_on=list(after), deleted_with=host.ready[0])
+        before = [*host.ready, infra.network] if is_demanded else list(after)
+        options = pulumi.ResourceOptions(depends_on=before, deleted_with=host.ready[0])
         demands.append(TlsDemand(f"{volume}-demand-{name}", args, options))
     return demands
 

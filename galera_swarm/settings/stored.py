@@ -18,11 +18,11 @@ from galera_swarm.settings.model import Settings, monitoring_place
 Facts = dict[str, Any]
 
 _SERVICE = "docker:index/service:Service"
-#: The resources whose outputs this module reads besides the services', by the end of their URN.
+#: The resources whose outputs `State` is asked for besides the services', by the end of their URN.
 RESOURCE_URNS = re.compile(
     r"(:Revisions::.*|:AbsentMembers::.*|:JoinedNode::.*|HomogeneousCluster\$.*:SyncedMember::.*-synced"
-    r"|:DatabaseUser::.*"
-    r"|:Command::.*-settings|:Secret::(.*-conf|backup-place)|:ServiceConfig::wordpress-site-json)$"
+    r"|:DatabaseUser::.*|:ServiceConfig::wordpress-site-json"
+    r"|:Command::.*-(settings|preparation)|:Secret::(.*-conf|backup-place))$"
 )
 _KEEP = ("last", "daily", "weekly", "monthly")
 

@@ -42,6 +42,8 @@ ABSENT = ("etcd", "Consul", "Aerospike", "Grafana", "during")
 def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
     with full_stack("access", tmp_path_factory.mktemp("access"), keys=KEYS) as made:
         made.up(timeout=1200)
+        assert made.outputs()["heldPorts"] == [6446, 6447]
+        made.up(timeout=600)  # plain Pulumi opens public SQL ports in a second run
         yield made
 
 

@@ -6,6 +6,7 @@ and runs Pulumi. A repair corrects drift that Pulumi does not see, such as a use
 """
 
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -31,6 +32,8 @@ from galera_swarm.workstation.terminal.layout import show
 Confirm = Callable[[str], None]
 #: Deploys the named stack like `bring_up`, and returns the number of changed resources by operation.
 Deploy = Callable[[str], Mapping[str, int]]
+#: The output `OUTPUT` of settings/held_ports.py, which is slow to load, and the resource that has it.
+HELD_PORTS, _STACK = "heldPorts", "pulumi:pulumi:Stack"
 
 
 class NotSyncedError(ToolError):
@@ -76,7 +79,7 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
             try:
                 if confirm and not is_reviewed:
                     review(stack, confirm)
-                changes = stack.change("up", verbose=verbose, events=RunEvents(on_change=begin))
+                changes = _deploy(stack, begin, verbose=verbose)
             except ToolError:
                 for repair in (repair for repair in plan.repairs if not repair.refresh and not repair.user):
                     print_message(
@@ -101,6 +104,16 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
     if verdict.ending:
         print(verdict.ending, flush=True)
     return changes
+
+
+def _deploy(stack: EngineStack, begin: Callable[[], None], *, verbose: bool) -> Mapping[str, int]:
+    """Run Pulumi, and once more if it has kept a public SQL port closed (settings/held_ports.py)."""
+    changes = stack.change("up", verbose=verbose, events=RunEvents(on_change=begin))
+    resources = stack.deployment().get("resources") or ()
+    if not any(HELD_PORTS in found.get("outputs", ()) for found in resources if found["type"] == _STACK):
+        return changes
+    print_message("The members require TLS now; opening the public SQL ports")
+    return Counter(changes) + Counter(stack.change("up", verbose=verbose, events=RunEvents()))
 
 
 @contextmanager

@@ -57,6 +57,13 @@ def test_repairs_are_shown_before_the_question_and_wait_for_it(monkeypatch, tmp_
     repair.assert_not_called()
 
 
+@pytest.mark.parametrize(("outputs", "runs"), [({}, 1), ({up.HELD_PORTS: [6446]}, 2)])
+def test_a_held_port_gets_one_more_run(monkeypatch, tmp_path, outputs, runs) -> None:
+    with playing(monkeypatch, tmp_path, outputs=outputs, changed={"update": 2}) as log:
+        assert up.bring_up("dev") == {"update": 2 * runs}
+    assert log.count("up") == runs
+
+
 def test_writes_are_watched_from_the_first_change_on(monkeypatch, tmp_path) -> None:
     watch = Mock()
     with playing(monkeypatch, tmp_path, plans=[Plan(), plan_of()], watch=watch):
