@@ -25,7 +25,7 @@ from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.cluster import Cluster
 from tests.e2e.full_stack import images_of
 from tests.e2e.ledger import Endpoint, Ledger, connect
-from tests.e2e.releases import checkout_of
+from tests.e2e.releases import checkout_of, update_to_oldest
 from tests.e2e.stack import dev_config
 from tests.e2e.witness import witnessed
 
@@ -43,11 +43,12 @@ def busy(bare: Stage) -> None:
             *images_of(dev_config() | {name: {"enabled": True} for name in ("loadBalancer", "backup")})
         )
         stage.figures, stage.failures, stack = bare.figures, bare.failures, stage.stack
-        today, stack.program = stack.program, checkout_of(RELEASE, Path(place))
+        today, stack.program = stack.program, checkout_of(RELEASE, Path(place, RELEASE))
         stack.up()
         with _neighbours(stage.cluster):
             before = _kills(stage.cluster, "0.5.0, busy", KILLS)
         stage.note("busy", "killed member back, busy servers, 0.5.0", before)
+        update_to_oldest(stack, Path(place))
         stack.program = today
         stack.set("database.failureDetection", "tolerant")  # as in a new stack
         stack.up()

@@ -61,19 +61,18 @@ def of_members(resources: Sequence[Mapping[str, Any]]) -> MemberTls | None:
     return MemberTls(clients="none" if members == "none" else "optional", members=members)
 
 
+def member_containers(resources: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
+    """Yield the container spec of each service that runs members, from a state's resources."""
+    for resource in resources:
+        if resource["type"] == _SERVICE and not resource.get("delete"):
+            service = resource.get("outputs") or {}
+            if any(label.get("label") == _LABEL for label in service.get("labels") or ()):
+                yield (service.get("taskSpec") or {}).get("containerSpec") or {}
+
+
 def member_environments(resources: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-    """Return the environment of each service that runs members, from a state's resources."""
-    services = [
-        resource for resource in resources if resource["type"] == _SERVICE and not resource.get("delete")
-    ]
-    return [found for service in services for found in _of_member(service.get("outputs") or {})]
-
-
-def _of_member(service: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
-    """Yield the environment of a service if it runs members."""
-    if any(label.get("label") == _LABEL for label in service.get("labels") or ()):
-        container = (service.get("taskSpec") or {}).get("containerSpec") or {}
-        yield container.get("env") or {}
+    """Return the environment of each service that runs members."""
+    return [container.get("env") or {} for container in member_containers(resources)]
 
 
 def _agreed(modes: Sequence[str]) -> str:

@@ -19,6 +19,7 @@ from galera_swarm.settings import (
     datacenters,
     default_tls,
     failure_detection,
+    oldest_release,
     running,
     site_privileges,
     sizing,
@@ -62,6 +63,8 @@ def load(
     except StackFileError as error:
         raise pulumi.RunError(str(error)) from error
     deployed = deployed_resources()
+    if too_old := oldest_release.refusal(deployed):
+        raise pulumi.RunError(too_old)
     parsed = parse(
         raw,
         stack,

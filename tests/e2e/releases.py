@@ -5,8 +5,10 @@ import subprocess
 import tarfile
 from pathlib import Path
 
-from tests.e2e.stack import ROOT
+from tests.e2e.stack import ROOT, Stack
 
+#: 0.7.0. A running stack of an earlier release is updated to this one first.
+OLDEST_TO_UPDATE = "10775433"
 #: The images of each release's new stacks, as far as the tests switch services on.
 IMAGES = {
     "7c108cc": ["mariadb:10.11"],
@@ -38,3 +40,9 @@ def checkout_of(release: str, place: Path) -> Path:
         lookup.write_text(text)
     (place / ".venv").symlink_to(ROOT / ".venv")
     return place
+
+
+def update_to_oldest(stack: Stack, place: Path) -> None:
+    """Deploy a stack of a release before 0.7.0 with 0.7.0, as today's program asks."""
+    stack.program = checkout_of(OLDEST_TO_UPDATE, place / OLDEST_TO_UPDATE)
+    stack.up()

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.cloud import sandbox
-from tests.e2e.releases import checkout_of
+from tests.e2e.releases import checkout_of, update_to_oldest
 from tests.e2e.stack import ROOT, Stack, dev_config
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]
@@ -73,8 +73,10 @@ def test_a_stack_of_0_3_0_forgets_the_personal_key_and_gets_its_copy(tmp_path: P
     try:
         Stack(NAME, old.config_file).run("init")
         old.up()
-        old.program = ROOT
         assert secret in old.run("export", "--show-secrets").stdout
+        assert "commit 10775433" in galera_swarm("up", "--yes", status=1)
+        update_to_oldest(old, tmp_path)
+        old.program = ROOT
         assert "the state is copied to db-1" in galera_swarm("up", "--yes")
         assert secret not in old.run("export", "--show-secrets").stdout
         old.run("rm", "--yes", "--force", "--preserve-config")

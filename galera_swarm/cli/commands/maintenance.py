@@ -50,7 +50,7 @@ def _patch(options: Namespace) -> None:
 
 def _rejoin(options: Namespace) -> None:
     from galera_swarm.cli.client.hosts import hosts
-    from galera_swarm.cli.operations.lifecycle.up import bring_up
+    from galera_swarm.cli.operations.lifecycle.up import bring_up, refuse_old_members
     from galera_swarm.cli.operations.repair.rejoin import Rejoin
     from galera_swarm.cli.status.readiness import Watch
 
@@ -60,6 +60,7 @@ def _rejoin(options: Namespace) -> None:
     if options.server not in servers:
         message = f"--server must name one of {', '.join(servers)}; nothing was changed"
         raise ToolError(message)
+    refuse_old_members(stack.resources())
     rejoin = Rejoin(
         stack=stack,
         outputs=outputs,

@@ -1,4 +1,4 @@
-"""Stacks that released versions deployed, taken over by today's program."""
+"""Stacks that released versions deployed, taken over by today's program; those before 0.7.0 through 0.7.0."""
 
 import re
 import subprocess
@@ -17,7 +17,7 @@ from tests.e2e.cluster import Cluster
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import images_of
 from tests.e2e.ledger import Ledger, ask, client_ports
-from tests.e2e.releases import IMAGES, checkout_of
+from tests.e2e.releases import IMAGES, OLDEST_TO_UPDATE, checkout_of, update_to_oldest
 from tests.e2e.restore_points import await_archived, restore_point
 from tests.e2e.stack import ROOT, Stack, await_condition, temporary_stack
 from tests.e2e.witness import witnessed
@@ -77,6 +77,16 @@ def volumes_and_networks(cluster: Cluster) -> set[tuple[str, str]]:
     }
 
 
+def assert_refused(stack: Stack) -> None:
+    """Today's program reads the state of a release before 0.7.0, and `up` changes nothing but names 0.7.0."""
+    stack.program, before = ROOT, stack.outputs()
+    stack.run("refresh", "--yes", "--skip-preview")
+    done = stack.up(check=False)
+    assert done.returncode != 0
+    assert f"commit {OLDEST_TO_UPDATE}" in done.stdout + done.stderr
+    assert stack.outputs() == before
+
+
 def take_over(stack: Stack, client_host: str = "%") -> Ledger:
     """Run today's `up` under a writing client. It must replace nothing that holds data, and lose no write."""
     before = stack.outputs()
@@ -109,6 +119,8 @@ def take_over(stack: Stack, client_host: str = "%") -> Ledger:
 @pytest.mark.usefixtures("running_sandbox")
 def test_the_rows_of_7c108cc_stay_and_no_server_is_touched(tmp_path: Path) -> None:
     with deployed_by("7c108cc", tmp_path) as stack:
+        assert_refused(stack)
+        update_to_oldest(stack, tmp_path)
         assert take_over(stack).longest_pause_seconds < PAUSE_SECONDS
         cluster = Cluster.of(stack.outputs())
         assert cluster.ask(cluster.members[-1], _ROWS) == [("größer",), (None,)]
@@ -204,6 +216,10 @@ def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release:
         backups = backups_of(stack)
         samples = scraped(outputs, watched_at)
 
+        if release != OLDEST_TO_UPDATE:
+            assert_refused(stack)
+            update_to_oldest(stack, tmp_path)
+
         # Old load balancers follow the writer from old members to new members.
         with Ledger(balancer_ports(outputs, "writer"), cluster.password, name="balanced") as balanced:
             ledger = take_over(stack)
@@ -228,3 +244,19 @@ def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release:
         for member in cluster.members:
             assert cluster.ask(member, _ROWS) == [("größer",), (None,), ("archived",)]
         assert balanced.longest_pause_seconds < PAUSE_SECONDS
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("running_sandbox")
+@pytest.mark.parametrize("release", ["fdc8343", "22ad1f6f"])
+def test_a_stack_that_up_refuses_is_still_restored_and_destroyed(tmp_path: Path, release: str) -> None:
+    with deployed_by(release, tmp_path, "backup") as stack:
+        cluster = Cluster.of(stack.outputs())
+        backup_command(stack, "backup")
+        point = restore_point()
+        cluster.ask(cluster.members[0], "DROP DATABASE kept")
+        await_archived(lambda: backup_command(stack, "backups"), point)
+        assert_refused(stack)
+        backup_command(stack, "restore", "--to", point, "--yes")
+        for member in cluster.members:
+            assert cluster.ask(member, _ROWS) == [("größer",), (None,)]

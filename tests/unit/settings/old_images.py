@@ -37,4 +37,12 @@ def service(name: str, image: str) -> dict[str, Any]:
     }
 
 
+def member(**container: Any) -> dict[str, Any]:
+    """Return a member's service. Without further keys, it is one of a release before 0.7.0."""
+    found = service("galera-1", OLD["database.image"])
+    found["outputs"]["labels"] = [{"label": "galera-swarm.cluster", "value": "galera"}]
+    found["outputs"]["taskSpec"]["containerSpec"] |= container
+    return found
+
+
 STATE = [pinned(name, image) for name, image in zip(NAMES, OLD.values(), strict=True)]

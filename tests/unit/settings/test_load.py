@@ -13,7 +13,7 @@ from pulumi.runtime.config import set_all_config
 
 from galera_swarm.settings import load, stack_file
 from tests.unit.settings.config import MISSING, SOUND, spoil
-from tests.unit.settings.old_images import STATE
+from tests.unit.settings.old_images import STATE, member
 
 DEPLOYED: list[dict[str, Any]] = []
 
@@ -160,6 +160,19 @@ def test_what_the_stack_runs_is_its_default(
     hand_over(SOUND)
     assert load("dev", root=tmp_path).database.effective_image == "mariadb:10.11"
     assert len(logged) == preview, "logged only in a preview"
+
+
+@pytest.mark.parametrize("updated", [0, 2], ids=["no member", "an interrupted update to 0.7.0"])
+def test_members_older_than_0_7_0_are_sent_through_that_release(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, updated: int
+) -> None:
+    state = [member(capAdds=["CAP_SYS_NICE"])] * updated + [member()]
+    monkeypatch.setattr(sys.modules["galera_swarm.settings.load"], "deployed_resources", lambda: state)
+    hand_over(SOUND)
+    with pytest.raises(pulumi.RunError, match="commit 10775433"):
+        load("dev", root=tmp_path)
+    state.pop()
+    assert load("dev", root=tmp_path).stack == "dev"
 
 
 @pytest.mark.parametrize("own", [None, {"servers.count": 5}, {"database.port": 3307}])

@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from typing import Any
 
 from galera_swarm.cli.client.stack import DeployedStack
 from galera_swarm.cli.operations.deploy import copied_state, sandbox, swarm_runs
@@ -66,6 +67,8 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
             stack.ensure()
             stack.take_back()
             plan = show_repairs(stack)
+            if plan.repairs:
+                refuse_old_members(stack.resources())
             is_reviewed = _review_before_repairs(stack, plan, confirm) if confirm else True
             print_message(f"Deploying stack {name}")
 
@@ -135,6 +138,14 @@ def incomplete_last(deploy: Deploy) -> Iterator[Deploy]:
     yield run
     if last:
         raise last[0]
+
+
+def refuse_old_members(resources: Sequence[Mapping[str, Any]]) -> None:
+    """Raise ToolError if the program would refuse this state. For changes that precede its run."""
+    from galera_swarm.settings.oldest_release import refusal
+
+    if too_old := refusal(resources):
+        raise ToolError(too_old)
 
 
 def show_repairs(stack: EngineStack) -> Plan:

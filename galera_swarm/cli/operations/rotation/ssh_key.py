@@ -17,7 +17,7 @@ from typing import Protocol
 from components.ssh_key import GENERATED, generate
 from galera_swarm.cli.client.hosts import Host, hosts
 from galera_swarm.cli.client.stack import DeployedStack
-from galera_swarm.cli.operations.lifecycle.up import bring_up, incomplete_last
+from galera_swarm.cli.operations.lifecycle.up import bring_up, incomplete_last, refuse_old_members
 from galera_swarm.workstation.checkout import ROOT
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.progress import print_message
@@ -79,6 +79,7 @@ def rotate_key(stack: DeployedStack) -> None:
     if not key_file:
         message = f"stack {stack.name} logs in to existing servers with your own keys, and has none to rotate"
         raise ToolError(message, "authorize the new key on the servers, change keyFile, then galera-swarm up")
+    refuse_old_members(stack.resources())
     servers = list(hosts(outputs).values())
     files, comment = KeyFiles(ROOT / key_file), f"galera-swarm-{stack.name}"
     with incomplete_last(bring_up) as deploy:

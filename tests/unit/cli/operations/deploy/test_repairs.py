@@ -20,6 +20,7 @@ from providers.ssh import SshError
 from providers.stateless import StatelessProvider
 from tests.printed import piped
 from tests.unit.cli.operations.deploy.fake_stack import playing
+from tests.unit.settings.old_images import member
 
 SKIPPED = Plan(unchecked=["server db-3: timed out"])
 SERVING = {"checked": None, "probes": ()}
@@ -62,6 +63,14 @@ def test_a_held_port_gets_one_more_run(monkeypatch, tmp_path, outputs, runs) -> 
     with playing(monkeypatch, tmp_path, outputs=outputs, changed={"update": 2}) as log:
         assert up.bring_up("dev") == {"update": 2 * runs}
     assert log.count("up") == runs
+
+
+def test_members_older_than_0_7_0_are_refused_before_any_repair(monkeypatch, tmp_path, capsys) -> None:
+    repair = Mock()
+    with playing(monkeypatch, tmp_path, plans=[plan_of(repair)], further=[member()]) as log:
+        assert main(["up"]) == 1
+    assert "commit 10775433" in capsys.readouterr().err
+    assert (repair.called, "up" in log) == (False, False)
 
 
 def test_writes_are_watched_from_the_first_change_on(monkeypatch, tmp_path) -> None:
