@@ -66,9 +66,8 @@ class Incident:
 
 @dataclass(frozen=True, kw_only=True)
 class Findings:
-    """A member's recorded comparisons and incidents.
+    """The comparisons of the service cluster-checks, or a member's incidents.
 
-    Only members up to release 0.3.0 compared schemas; the service cluster-checks does that now.
     compared_at, compared: the time and the members of the last comparison. failure: why the last one failed.
     """
 
@@ -80,20 +79,10 @@ class Findings:
 
 
 def parse_findings(lines: Iterable[str]) -> Findings:
-    """Parse a member's recorded comparisons and incidents.
-
-    Lines of a kind that this release does not know are skipped.
-    """
-    compared_at, compared, failure = None, "", ""
-    differences, incidents = [], []
+    """Parse a member's incidents. Lines of a kind that this release does not know are skipped."""
+    incidents = []
     for line in lines:
         match ["" if field == "-" else field for field in line.split("\t")]:
-            case ["compared", time, compared, *_]:
-                compared_at = int(time)
-            case ["differs", kind, name, members, *_]:
-                differences.append(Difference(object=f"{kind} {name}", members=tuple(members.split(","))))
-            case ["failed", failure, *_]:
-                pass
             case ["voted-out", time, state, data, position, votes, statement, *_]:
                 incidents.append(
                     Incident(
@@ -105,10 +94,4 @@ def parse_findings(lines: Iterable[str]) -> Findings:
                         statement=statement,
                     )
                 )
-    return Findings(
-        compared_at=compared_at,
-        compared=tuple(filter(None, compared.split(","))),
-        differences=tuple(differences),
-        failure=failure,
-        incidents=tuple(incidents),
-    )
+    return Findings(incidents=tuple(incidents))

@@ -1,6 +1,5 @@
 """Finds the Galera members of a deployed stack and queries their state, for `status` and the operations."""
 
-import time
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
@@ -68,12 +67,8 @@ class Answer:
 
     @property
     def worked(self) -> str:
-        """Return when a recovery, rollback, SST or shutdown last made progress; empty if none has.
-
-        Members up to release 0.4.0 do not report that, so a donor counts as making progress now.
-        """
-        assumed = str(time.time()) if self.state.startswith("Donor") else ""
-        return (self.facts.get("worked") or assumed).lstrip("0")
+        """Return when a recovery, rollback, SST or shutdown last made progress; empty if none has."""
+        return self.facts.get("worked", "").lstrip("0")
 
     @property
     def seniors(self) -> list[str]:
@@ -81,10 +76,7 @@ class Answer:
         return by_seniority(self.facts.get("view_now", "").partition(" ")[2])
 
     def report(self, name: Literal["reason", "incident"]) -> Report | None:
-        """Return why the member does not serve now, or its last incident.
-
-        Members of earlier releases report neither.
-        """
+        """Return why the member does not serve now, or its last incident."""
         return parse_report(line) if (line := self.facts.get(name)) else None
 
     @property

@@ -53,7 +53,7 @@ def newest(reports: Sequence[Report | None]) -> Report:
 
 
 def findings(report: Report) -> Findings:
-    """Return the report's comparisons, in the form in which members report theirs."""
+    """Return the report's comparisons."""
     differences = {**report.schemas.differences, **report.rows.differences}
     return Findings(
         compared_at=int(report.schemas.time) or None,
@@ -69,7 +69,7 @@ def findings(report: Report) -> Findings:
 def problem(report: Report | None) -> str:
     """Return the problem for the first line of the screen.
 
-    Stacks of earlier releases, and Percona's, have no report.
+    Percona's stacks have no report.
     """
     if report and report.blockage:
         return "writes do not commit"

@@ -7,7 +7,7 @@ from typing import TypeVar
 AGENT_USER = "galera_swarm_agent"
 #: This port answers even when clients have used up their connections (services/galera/server/flavor.sh).
 EXTRA_PORT = 3316
-#: While members of 0.5.0 or earlier keep a cluster read-only, privileged accounts write only with this role.
+#: In the data of 0.5.0 or earlier, this role marks the privileged accounts of a read-only cluster.
 WRITER_ROLE = "galera_swarm_writer"
 #: Session settings that make our statements independent of the server's defaults.
 SESSION = (

@@ -8,7 +8,7 @@ from typing import Any
 
 import pymysql
 
-from galera_swarm.services.agent_common.login import AGENT_USER, SESSION, WRITER_ROLE, is_from_server, log_in
+from galera_swarm.services.agent_common.login import AGENT_USER, SESSION, is_from_server, log_in
 
 
 def forget_tls_errors() -> None:
@@ -55,8 +55,6 @@ def open_session(
         except OSError as exc:
             raise pymysql.OperationalError(2003, f"Can't connect to {address[0]} ({exc})") from exc
         connection.query("SHOW WARNINGS")  # with an expired password, only SET succeeds
-        with suppress(pymysql.MySQLError):  # only earlier releases have the role
-            connection.query(f"SET ROLE {WRITER_ROLE}")
         return connection
 
     return log_in(user, attempt, lambda exc: exc.args and is_from_server(exc.args[0]))

@@ -82,7 +82,6 @@ local function review()
     return answering
 end
 
--- Members of earlier releases answer with their state, which holds no address.
 local function add_peers_of(member)
     local body = get(member, "/peers"):match("\r\n\r\n(.*)") or ""
     for address in body:gmatch("%d+%.%d+%.%d+%.%d+") do

@@ -1,7 +1,6 @@
 """The runbook's way out of the parked states that no test of a crash, an upgrade or a full disk reaches."""
 
 from collections.abc import Callable
-from pathlib import Path
 
 import pytest
 
@@ -11,30 +10,12 @@ from tests.e2e.galera_service.disk_states import (
     SETTINGS,
     add_five_rows,
     assert_rows,
-    begin_alter,
     override,
     with_table,
 )
 from tests.e2e.galera_service.members import NOTES, Members, docker, eventually, reconnect_first_member
-from tests.e2e.galera_service.script_versions import released
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
-
-
-def test_a_released_member_crashed_during_ddl(members: Members, tmp_path: Path) -> None:
-    members.scripts = {2: released("39b5e9bc", tmp_path / "old")}
-    with_table(members, 1, 2)
-    with members.connection(1, 60) as dump:
-        dump.query("FLUSH TABLES WITH READ LOCK")
-        add_five_rows(members, 2)
-        begin_alter(members, 2)
-        members.kill(1, 2)
-    members.start(1, 2)
-    members.parked(1, "[v1 peer-outdated]")
-    members.inside(2, f"rm {DATA}/grastate.dat")
-    members.start(2)
-    members.synced(1, 2)
-    assert_rows(members, 1005)
 
 
 def test_the_last_view_has_lost_its_data(lasting: Members) -> None:

@@ -1,4 +1,4 @@
-"""A read-only cluster has no SQL role, and a cluster of 0.5.0 loses its role. The tests run in this order."""
+"""A read-only cluster has no SQL role, and the data of 0.5.0 loses its role. The tests run in this order."""
 
 import importlib
 from collections.abc import Iterator
@@ -85,13 +85,14 @@ def update(pair: Members, n: int) -> None:
     pair.synced(1, 2)
 
 
-def test_the_role_is_replaced_when_the_last_member_has_been_updated(pair: Members) -> None:
+def test_the_role_in_the_data_of_0_5_0_is_replaced(pair: Members) -> None:
     raise_fence(FENCE, login(pair, "standby"), 120)
-    update(pair, 2)
-    await_answer(pair, "SELECT COUNT(*) FROM mysql.galera_swarm_read_only WHERE value = 'no role'", "1")
-    write(pair, AGENT_USER)
-    assert pair.root_client(1, ROLES) == "1"
-    update(pair, 1)
+    await_answer(pair, ROLES, "1")
+    for n in (2, 1):
+        pair.stop(n)
+        pair.scripts[n] = shipped(pair.scratch / f"first-{n}")
+    pair.start(1, 2)
+    pair.synced(1, 2)
     assert_only_agents_write(pair)
 
 

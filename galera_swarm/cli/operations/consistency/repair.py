@@ -194,11 +194,8 @@ def _named(members: Sequence[Member], name: str) -> Member:
 
 
 def _run(member: Member, commands: str) -> str:
-    script = (
-        f"[ -x {PROGRAM} ] || {{ echo 'it runs an older release; run `galera-swarm up`' >&2; exit 1; }}\n"
-    )
     with connect(member.target, deadline_seconds=SSH_SECONDS) as session:
-        done = in_member(session, member.service, f"{script}{commands}\n", seconds=_COMMAND_SECONDS)
+        done = in_member(session, member.service, f"{commands}\n", seconds=_COMMAND_SECONDS)
     if not done.ok:
         message = f"{member.name} did not carry out the command: {failure_of(done)}"
         raise OperationError(message)

@@ -79,9 +79,6 @@ def _integrations(manager: Alertmanager) -> list[str]:
     if not kinds:
         message = "no receiver is deployed; set one in monitoring.alerts and run `galera-swarm up`"
         raise OperationError(message)
-    if ALERT not in running:
-        message = "an earlier release deployed this Alertmanager; run `galera-swarm up` first"
-        raise OperationError(message)
     return kinds
 
 

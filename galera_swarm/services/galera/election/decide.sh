@@ -30,7 +30,7 @@
 #   discard   the operator's override of what it may delete: a UUID, foreign or unusable
 #   consent   the operator's override: it may bootstrap from uuid:seqno without a view, or with lost or
 #             inconsistent data
-#   flaw      no, or one of these; releases up to 0.4.0 do not send this field
+#   flaw      no, or one of these
 #             ddl            a schema change or the last write may be incomplete
 #             inconsistent   Galera found that the data differs from the cluster's
 #             filled         its last schema change was CREATE TABLE ... SELECT, and that table has rows

@@ -106,7 +106,7 @@ _rule_park_without_last_view() { # VIEW REQUIRED
 
 # Rule 8. A member that does not answer may be alive, and an unknown position may be the highest.
 _rule_park_for_unknown_positions() { # VIEW REQUIRED
-    _park_for_unreachable_members "$@" || _park_for_failed_recovery "$@" || _park_for_outdated_member "$@"
+    _park_for_unreachable_members "$@" || _park_for_failed_recovery "$@"
 }
 
 _park_for_unreachable_members() { # VIEW REQUIRED
@@ -135,26 +135,6 @@ _park_for_failed_recovery() { # VIEW REQUIRED
             _verdict park peer-recovery-failed \
                 "$member was in the last Primary view, and cannot recover its position" \
                 "$member recovers, a member becomes Primary, or $override" view "$view"
-            return 0
-        fi
-    done
-    return 1
-}
-
-# Releases up to 0.4.0, which report no flaw, call their data null after a crash during DDL although it is
-# intact.
-_park_for_outdated_member() { # VIEW REQUIRED
-    local view=$1 required=$2 member
-    local override="go on without it by \`galera-swarm force-bootstrap\`"
-    if _is_forced; then
-        return 1
-    fi
-    for member in ${required//,/ }; do
-        if [[ ${field[$member.data]} == null && ${field[$member.flaw]} == - ]] &&
-            [[ ${field[$member.view]} != - ]]; then
-            _verdict park peer-outdated \
-                "$member may hold newer transactions, and its release does not recover their position" \
-                "you delete its grastate.dat and restart it, or $override" view "$view"
             return 0
         fi
     done

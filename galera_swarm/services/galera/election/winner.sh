@@ -104,23 +104,22 @@ _is_better() { # MEMBER OTHER
     local own_seqno=${field[$1.seqno]} other_seqno=${field[$2.seqno]} rank other_rank
     if ((own_seqno != other_seqno)); then
         ((own_seqno > other_seqno))
-    elif _rank_schema_change rank "$1" && _rank_schema_change other_rank "$2"; then
-        ((rank > other_rank))
     else
-        return 1 # A release that reports no flaw decides by name, and all members must reach the same winner.
+        _rank_schema_change rank "$1"
+        _rank_schema_change other_rank "$2"
+        ((rank > other_rank))
     fi
 }
 
-# Sets the variable named RANK, or returns 1. `force-bootstrap` must rank alike, also where members run
-# older scripts, so operations/galera/overrides.py has these numbers too; a test compares the two.
+# Sets the variable named RANK. `force-bootstrap` must rank alike, so operations/galera/overrides.py has these
+# numbers too; a test compares the two.
 _rank_schema_change() { # RANK MEMBER
     case ${field[$2.flaw]} in
     # It has the rows of its last CREATE TABLE ... SELECT, perhaps the only copy.
     filled) printf -v "$1" 3 ;;
-    no) printf -v "$1" 2 ;;       # No schema change was interrupted.
     ddl) printf -v "$1" 1 ;;      # It may hold part of a schema change, or lack its last write.
     unfilled) printf -v "$1" 0 ;; # It has the table of its last CREATE TABLE ... SELECT, but no rows in it.
-    *) return 1 ;;
+    *) printf -v "$1" 2 ;;        # No schema change was interrupted.
     esac
 }
 

@@ -82,7 +82,7 @@ load_scheduler_setting() {
     note "$keep_dir/scheduler" "$scheduler_setting"
 }
 
-# Runs one poll. The register is created only once events are enabled and every member can coordinate.
+# Runs one poll. The register is created only once events are enabled.
 coordinate_events() {
     interval=5
     if [[ ! -e $data_dir/mysql/${register#*.}.ibd ]]; then
@@ -91,12 +91,6 @@ coordinate_events() {
         if [[ $scheduler_setting != ON ]]; then # Events were never enabled, so an occasional check is enough.
             [[ $scheduler_setting != DISABLED ]] && is_scheduler_on || return 0
             scheduler_setting=ON scheduler_state=ON
-        fi
-        if ! all_coordinate_events; then
-            # Older members still run their own events, so this one does the same.
-            interval=1
-            [[ $scheduler_state == ON ]] || ! run_events_sql "SET GLOBAL event_scheduler = ON;" || scheduler_state=ON
-            return
         fi
         run_events_sql "$(create_register_sql)" || return 0
     fi
@@ -112,14 +106,6 @@ is_scheduler_on() {
     client=$(program mariadb mysql) || return 1
     [[ $(timeout 4 "$client" --defaults-file="$run_dir/monitor.cnf" --connect-timeout=2 -NBe \
         'SELECT @@global.event_scheduler' 2>/dev/null) == ON ]]
-}
-
-# Members with older scripts run whatever is enabled on them. They do not know /events, and answer it like /.
-all_coordinate_events() {
-    local address
-    while read -r _ address; do
-        [[ $(status_of "$address" /events) == 202 ]] || return 1
-    done < <(other_members)
 }
 
 # Reads the register and acts on it. act_on_event_role and the functions that it calls share these locals:

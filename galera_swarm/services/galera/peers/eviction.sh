@@ -64,7 +64,7 @@ follow_peer() { # ID NAME ADDRESS
     if ((status == 0)) && has_closed_galera_port "$3"; then
         evict_peer "$1" "$2"
     fi
-    pause 5 # a peer of an earlier release refuses every lifeline
+    pause 5 # before the next attempt, since the peer may refuse the lifeline
 }
 
 # Returns 0 if the last Primary view has this member.

@@ -64,8 +64,7 @@ read_only_loop() {
 }
 
 # Accounts that ignore read_only lose that privilege. Sessions keep their initial privileges, so they are
-# closed. The member's row shows a standby that it has stopped writing. Members of earlier releases leave the
-# row's value empty, and would create their role again.
+# closed. The member's row shows a standby that it has stopped writing.
 refuse_writes() {
     local is_new=0
     [[ -e $read_only_file ]] || { is_new=1 && say "The cluster is now read-only; closing client sessions"; }
@@ -85,12 +84,8 @@ refuse_writes() {
 		        END FOR;
 		        SET GLOBAL read_only = ON;
 		    END IF;
-		    INSERT INTO mysql.galera_swarm_read_only VALUES (CONCAT('member ', @@wsrep_node_name), 'no role')
-		        ON DUPLICATE KEY UPDATE value = 'no role';
-		    IF NOT EXISTS (SELECT 1 FROM mysql.wsrep_cluster_members WHERE BINARY CONCAT('member ', node_name)
-		            NOT IN (SELECT BINARY name FROM mysql.galera_swarm_read_only WHERE value = 'no role')) THEN
-		        $(replace_role)
-		    END IF;
+		    INSERT IGNORE INTO mysql.galera_swarm_read_only VALUES (CONCAT('member ', @@wsrep_node_name), '');
+		    $(replace_role)
 		END //
 	SQL
 }

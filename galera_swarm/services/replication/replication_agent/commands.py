@@ -171,7 +171,7 @@ _COMMANDS = {
     "cutover": _cutover,
     "force": _force,
     "recopy": _recopy,
-    "recopy-tables": _recopy_tables,  # which an older agent cannot take for a full copy
+    "recopy-tables": _recopy_tables,
     "compare": _compare,
 }
 

@@ -26,8 +26,8 @@ from .upkeep import adopt_domain
 _SECONDS = 600
 #: For the other agents to take over from one that has given up.
 _ABSTAIN_SECONDS = 4
-#: Root cannot stand in on a read-only cluster, unless it has the role of an earlier release.
-_IS_ROOT = "SELECT CURRENT_USER() = 'root@%' AND CURRENT_ROLE() IS NULL"
+#: Root cannot stand in on a read-only cluster.
+_IS_ROOT = "SELECT CURRENT_USER() = 'root@%'"
 
 
 class Agent:

@@ -160,7 +160,7 @@ def persist_fence(fence: Fence, login: Login) -> bool:
 
 def _fence_stack(token: str, login: Login, seconds: float) -> None:
     """Fences a galera-swarm source. Its members close this session too, so each attempt opens one."""
-    failure = "not all of its members have confirmed (they are overloaded, or older than galera-swarm 0.3.0)"
+    failure = "not all of its members have confirmed (they may be overloaded)"
 
     def is_done() -> bool:
         nonlocal failure

@@ -59,9 +59,6 @@ def test_patch_and_drill_outlast_a_crash_recovery_but_no_crash_loop(clock, crash
     assert clock.now == pytest.approx(end, abs=10)
 
 
-@pytest.mark.parametrize(
-    ("state", "reported", "works"),
-    [("Donor/Desynced", "", True), ("Donor/Desynced", "0", False), ("Synced", "", False), ("", "17", True)],
-)
-def test_a_donor_of_an_earlier_release_counts_as_working(state: str, reported: str, works: bool) -> None:
-    assert bool(Answer(facts={"wsrep_local_state_comment": state, "worked": reported}).worked) == works
+@pytest.mark.parametrize(("reported", "works"), [("", False), ("0", False), ("17", True)])
+def test_a_member_works_only_if_it_reports_a_time(reported: str, works: bool) -> None:
+    assert bool(Answer(facts={"worked": reported}).worked) == works

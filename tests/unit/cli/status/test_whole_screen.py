@@ -52,22 +52,40 @@ def test_a_locked_disk_is_named_and_not_taken_for_a_swarm_without_a_leader(serve
     assert now.answering == set(HOSTS)
 
 
-DIFFERS = "finding=compared\t1798288049\tgalera-1,galera-2\nfinding=differs\ttable\t`a`.`[t]`\tgalera-2\n"
+def compared(*differing: str) -> agent.Report:
+    """Return the report of cluster-checks, with these objects differing on galera-2."""
+    odd = {name: ["galera-2"] for name in differing}
+    return agent.Report(
+        schemas=agent.Compared(time=1798288049, members=["galera-1", "galera-2"], differences=odd)
+    )
+
+
 VOTED_OUT = "finding=voted-out\t1798288069\t{}\tkept\tu:7\tgalera-1: success\tALTER TABLE t ADD c INT\n"
 
 
 @pytest.mark.parametrize(
-    ("finding", "words", "code"),
+    ("checked", "finding", "words", "code"),
     [
-        (DIFFERS, ["but the members differ", "table `a`.`[t]`: on galera-2", "check-consistency"], 2),
-        (VOTED_OUT.format("new"), ["but galera-1 was voted out", "ALTER TABLE t ADD c", "acknowledge"], 2),
-        (VOTED_OUT.format("acknowledged"), ["still keeps old data", "--delete-data"], 0),
-        ("finding=compared\t1798288049\tgalera-1,galera-2\n", ["galera-1, galera-2 were equal"], 0),
-        ("finding=failed\tgalera-1 cannot read its catalog\n", ["could not be compared"], 0),
+        (
+            agent.Report(),
+            VOTED_OUT.format("new"),
+            ["but galera-1 was voted out", "ALTER TABLE t ADD c", "acknowledge"],
+            2,
+        ),
+        (agent.Report(), VOTED_OUT.format("acknowledged"), ["still keeps old data", "--delete-data"], 0),
+        (
+            compared("table `a`.`[t]`"),
+            "",
+            ["but the members differ", "table `a`.`[t]`: on galera-2", "check-consistency"],
+            2,
+        ),
+        (compared(), "", ["galera-1, galera-2 were equal"], 0),
+        (agent.Report(failure="galera-1 cannot read its catalog"), "", ["could not be compared"], 0),
     ],
 )
 def test_differences_and_lost_votes(
     servers: dict[str, Any],
+    checked: agent.Report,
     finding: str,
     words: list[str],
     code: int,
@@ -75,7 +93,9 @@ def test_differences_and_lost_votes(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     servers |= {"10.0.0.1": ok(SYNCED + finding), "10.0.0.2": ok(SYNCED), "10.0.0.3": ok(SYNCED)}
-    monkeypatch.setattr(DeployedStack, "all_outputs", lambda _stack, **_: outputs())
+    with_checks = outputs(checks={"service": "cluster-checks"})
+    monkeypatch.setattr(DeployedStack, "all_outputs", lambda _stack, **_: with_checks)
+    monkeypatch.setattr("galera_swarm.cli.status.checks.ask_checks", lambda *_: checked)
     assert status_of([]) == code
     text = " ".join(capsys.readouterr().out.split())
     assert [word for word in words if word not in text] == []
@@ -86,9 +106,8 @@ def test_differences_and_lost_votes(
 
 @pytest.mark.parametrize("kind", ["view", "trigger", "event", "account"])
 def test_a_differing_object_with_privileges_is_a_security_problem(servers: dict[str, Any], kind: str) -> None:
-    differs = DIFFERS.replace("table", kind)
-    servers |= {"10.0.0.1": ok(SYNCED + differs), "10.0.0.2": ok(SYNCED), "10.0.0.3": ok(SYNCED)}
-    now = ask_stack(outputs())
+    servers |= {f"10.0.0.{n}": ok(SYNCED) for n in (1, 2, 3)}
+    now = replace(ask_stack(outputs()), checked=compared(f"{kind} `a`.`[t]`"))
     assert Report(stack="dev", outputs=outputs(), now=now).problems == ["consistency", "security"]
     lines = shown(outputs(), now)
     assert "an account may have gained privileges" in lines[0]

@@ -32,16 +32,10 @@ WAITS, UNKNOWN = "peer-bootstraps", "peer-recovery-failed"
             ["forced-bootstrap", UNKNOWN, UNKNOWN],
         ),
         (A.but(data="null"), ["no-data", "bootstrapping", WAITS]),
-        (A.but(data="null", flaw="-"), ["no-data", "peer-outdated", "peer-outdated"]),
     ],
 )
 def test_beside_two_intact_members(decider: Decider, first: Answer, codes: list[str]) -> None:
     assert [decider.decide(name, [first, B, C]).words["code"] for name in NAMES] == codes
-
-
-def test_the_operator_may_pass_over_a_member_of_an_earlier_release(decider: Decider) -> None:
-    answers = [A.but(data="null", flaw="-"), B.but(consent=f"{UUID_A}:5"), C]
-    assert decider.decide("b", answers).verdict == "bootstrap"
 
 
 def test_a_tie_goes_to_the_member_with_the_rows_of_a_copied_table(decider: Decider) -> None:
@@ -50,20 +44,6 @@ def test_a_tie_goes_to_the_member_with_the_rows_of_a_copied_table(decider: Decid
     for better, worse in itertools.combinations(as_force_bootstrap_ranks, 2):
         answers = [A.but(flaw=worse), B.but(flaw=better), C.but(flaw=worse)]
         assert decider.decide(B.member, answers).verdict == "bootstrap", (better, worse)
-
-
-def test_a_tie_has_one_winner_while_some_members_ignore_flaws(decider: Decider) -> None:
-    for flaws in itertools.product(("-", "filled", "no", "ddl", "unfilled"), repeat=3):
-        answers = [answer.but(flaw=flaw) for answer, flaw in zip((A, B, C), flaws, strict=True)]
-        as_in_0_4 = [answer.but(flaw="-") for answer in answers]
-        verdicts = [
-            decider.decide(answer.member, as_in_0_4 if answer.flaw == "-" else answers) for answer in answers
-        ]
-        assert [verdict.verdict for verdict in verdicts].count("bootstrap") == 1, flaws
-
-
-def test_a_tie_with_an_earlier_release_goes_by_name(decider: Decider) -> None:
-    assert decider.decide("b", [A.but(flaw="-"), B, C]).words["winner"] == "a"
 
 
 @pytest.mark.parametrize("first", [A.but(phase="failed"), A.but(data="unknown")])

@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from tests.unit.services.galera.shell import Shell
-from tests.unit.services.galera.views import FIRST, SECOND
 
 
 @pytest.mark.parametrize(
@@ -141,25 +140,17 @@ def test_both_flavors_have_the_same_functions() -> None:
 
 
 @pytest.mark.parametrize(
-    ("switch", "peer_code", "output"),
+    ("switch", "output"),
     [
-        (
-            "ON",
-            "200",
-            ["SET GLOBAL event_scheduler = ON;"],
-        ),  # their scripts are older: each runs its own, as before
-        ("ON", "202", ["CREATE TABLE IF NOT EXISTS mysql.galera_swarm_events", "register"]),
-        ("OFF", "202", []),  # nobody wants events: no table, no session
-        ("DISABLED", "202", []),
+        ("ON", ["CREATE TABLE IF NOT EXISTS mysql.galera_swarm_events", "register"]),
+        ("OFF", []),  # nobody wants events: no table, no session
+        ("DISABLED", []),
     ],
 )
-def test_events_are_coordinated_once_all_members_support_it(
-    shell: Shell, switch: str, peer_code: str, output: list[str]
-) -> None:
-    (shell.run_dir / "view_now").write_text(f"uuid-of-history {SECOND},{FIRST}\n")
+def test_enabled_events_get_their_register(shell: Shell, switch: str, output: list[str]) -> None:
     shell.peers.program("mariadb", "echo OFF")
     done = shell.run(
-        f"scheduler_setting={switch} scheduler_state=OFF interval=1; status_of() {{ printf {peer_code}; }}; "
+        f"scheduler_setting={switch} scheduler_state=OFF interval=1; "
         "apply_register() { echo register; }; run_events_sql() { echo $1; }; coordinate_events",
         GALERA_MEMBER="m1",
     )
