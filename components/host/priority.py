@@ -37,7 +37,7 @@ def program() -> str:
             "oom_score": OOM_SCORE,
             "firewall": FIREWALL,
             "firewall_seconds": FIREWALL_SECONDS,
-            "survey": shell("survey"),
+            "survey": shell("survey") + "\nprint_survey",
             "survey_seconds": SURVEY_SECONDS,
             "awaited_mounts": AWAITED_MOUNTS,
             "metrics_volume": METRICS_VOLUME,

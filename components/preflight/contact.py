@@ -15,10 +15,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from components.preflight.facts import Facts
-from components.preflight.finding import Finding
+from components.preflight.facts import PreflightFacts
 from galera_swarm.settings.model.existing import ExistingServer
 from galera_swarm.settings.ssh_alias import alias_advice
+from providers.server_checks import Facts, Finding
 from providers.ssh import (
     AccessDeniedError,
     HostKeyChangedError,
@@ -61,7 +61,7 @@ class Contact:
     name: str
     login: Login
     session: Session
-    facts: Facts
+    facts: PreflightFacts
     arrival: str = ""
     clock_offset: float = 0.0
     forwards_tcp: bool = True
@@ -213,14 +213,14 @@ def examine(name: str, login: Login, session: Session, script: str) -> Contact:
     """
     try:
         asked = time.time()
-        hello = session.without_sudo().run('echo "hello $(date +%s) $SSH_CONNECTION"', timeout_seconds=30.0)
+        hello = session.without_sudo().run('echo "hello=$(date +%s) $SSH_CONNECTION"', timeout_seconds=30.0)
         answered = time.time()
         done = session.run("bash -s", stdin=script, timeout_seconds=_FACTS_SECONDS)
     except LoginError as exc:
         raise ContactError(_cannot_run(name, login, exc.reason)) from exc
     except SshError as exc:
         raise ContactError(Finding(name, "login", str(exc), "run this again"), is_unreachable=True) from exc
-    facts, words = Facts.parse(done.stdout), Facts.parse(hello.stdout).one("hello").split()
+    facts, words = PreflightFacts.parse(done.stdout), Facts.parse(hello.stdout).one("hello").split()
     if not facts.one("end") or not words:
         raise ContactError(_cannot_run(name, login, done.reason()))
     clock = int(words[0])

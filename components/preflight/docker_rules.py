@@ -8,8 +8,8 @@ did not install. `is_new` means that the stack does not use the server yet.
 from collections.abc import Iterator, Sequence
 
 from components.preflight.contact import Contact
-from components.preflight.finding import Finding
 from galera_swarm.settings import Settings
+from providers.server_checks import Finding
 from providers.swarm import docker_releases
 
 _OWN_PACKAGES = "install Docker's own packages before the first `up` (docs/how-to/upgrade-docker.md)"

@@ -1,12 +1,11 @@
 """The facts of one server, for the read-only checks (preflight) of `up` and `doctor`.
 
-components/host/shell/facts.sh prints them as lines of `KEY VALUE`, in which a key may repeat.
+survey.sh and facts.sh in components/host/shell print them.
 """
 
 import json
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from ipaddress import ip_address
 from typing import Any, NamedTuple
@@ -18,6 +17,7 @@ from components.host.features import kernel_checks
 from components.host.packages import family_check
 from components.host.script import STATE_DIR, assignment, shell
 from providers.existing.mounts import AWAITED_MOUNTS, DOCKER_DROP_IN, ENCRYPTED_MOUNTS, MOUNT_MARK
+from providers.server_checks import Facts
 
 #: Interfaces of containers and virtual machines, whose addresses no other server reaches.
 _LOCAL_INTERFACE = re.compile(r"docker|br-[0-9a-f]{12}$|veth|virbr|cni|podman|lxcbr|lxdbr")
@@ -48,36 +48,12 @@ def facts_script(disk: DiskPlan, images: Sequence[str], encrypted: bool = False)
     values |= {"mounts_file": ENCRYPTED_MOUNTS, "awaited_mounts": AWAITED_MOUNTS}
     values |= {"mount_mark": MOUNT_MARK, "mounts_drop_in": DOCKER_DROP_IN}
     lines = [assignment(name, value) for name, value in values.items()]
-    functions = [*(part.functions for part in parts), shell("disk_grow"), shell("facts")]
+    functions = [*(part.functions for part in parts), *map(shell, ("disk_grow", "survey", "facts"))]
     return "\n".join([*lines, *functions, "tell_facts </dev/null\n"])
 
 
-@dataclass(frozen=True)
-class Facts:
-    """The output of `facts_script`: for each key its values."""
-
-    reported: Mapping[str, Sequence[str]]
-
-    @classmethod
-    def parse(cls, output: str) -> Facts:
-        """Parse the script's output."""
-        reported: dict[str, list[str]] = {}
-        for line in output.splitlines():
-            key, _, value = line.partition(" ")
-            reported.setdefault(key, []).extend([value.strip()] if value.strip() else [])
-        return cls(reported)
-
-    def all(self, key: str) -> Sequence[str]:
-        """Return every value of a key."""
-        return self.reported.get(key, ())
-
-    def one(self, key: str) -> str:
-        """Return the first value of a key; empty if there is none."""
-        return next(iter(self.all(key)), "")
-
-    def number(self, key: str) -> int:
-        """Return the first value of a key as a number; 0 if there is none."""
-        return int(self.one(key) or 0)
+class PreflightFacts(Facts):
+    """The output of `facts_script`."""
 
     @cached_property
     def info(self) -> Mapping[str, Any]:

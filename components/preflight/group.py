@@ -21,13 +21,13 @@ from components.preflight import docker_rules, hardware, images, lost, reach, ru
 from components.preflight.contact import (
     Contact,
 )
-from components.preflight.finding import Finding
 from components.server_plan import host_plan
 from galera_swarm.settings import Settings, sizing
 from galera_swarm.settings.checks.names import is_address
 from galera_swarm.settings.existing import order_of
 from galera_swarm.settings.model.existing import ExistingServer
 from galera_swarm.settings.ports import ports_of
+from providers.server_checks import Finding
 from providers.ssh import Login
 
 DEFAULT_MTU = 1500

@@ -9,10 +9,10 @@ from dataclasses import replace
 from typing import Any
 
 from components.preflight.contact import Contact
-from components.preflight.finding import Finding
 from components.preflight.rules import DISK_LIMIT
 from galera_swarm.settings import Settings
 from galera_swarm.settings.sizing import GCACHE, REDO_LOG, Hardware
+from providers.server_checks import Finding
 
 #: Each field's key in the record, its fact, and its unit in messages.
 _FIELDS = {

@@ -13,9 +13,9 @@ from functools import partial
 from http import HTTPStatus
 
 from components.preflight.contact import Contact
-from components.preflight.finding import Finding
 from components.preflight.reach import sources
 from galera_swarm.settings import Settings, running
+from providers.server_checks import Finding
 from providers.ssh import Session, SshError
 from providers.swarm.image_tags import HUB, LONGEST_ANSWER, Reply, look_up, registry_named, split
 

@@ -13,9 +13,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from components.preflight.contact import Contact
-from components.preflight.finding import Finding
 from galera_swarm.settings import Settings
 from galera_swarm.settings.existing import recorded_numbers
+from providers.server_checks import Finding
 
 _RUNBOOK = "docs/runbooks/servers.md"
 

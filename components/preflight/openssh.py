@@ -9,7 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from components.preflight.contact import Contact
-from components.preflight.finding import Finding
+from providers.server_checks import Finding
 from providers.ssh import Login
 from providers.ssh.remote_command import through_openssh
 

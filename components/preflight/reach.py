@@ -12,9 +12,8 @@ from urllib.parse import urlsplit
 
 from components.host.script import shell
 from components.preflight.contact import Contact
-from components.preflight.facts import Facts
-from components.preflight.finding import Finding
 from galera_swarm.settings import Settings
+from providers.server_checks import Facts, Finding
 from providers.ssh import SshError
 from providers.swarm.image_tags import HUB, split
 

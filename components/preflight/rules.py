@@ -1,6 +1,6 @@
 """Preflight checks of a single server's facts. They are pure functions, and contact nothing.
 
-`facts` are the lines KEY VALUE that components/host/shell/facts.sh printed on the server. A server `is_new`
+`facts` are the lines that components/host/shell/facts.sh printed on the server. A server `is_new`
 until the stack has claimed it, by a file there (`facts.claim`). A record is what the last deployment stored
 of a server. A finding whose last argument is true is only a warning.
 """
@@ -13,12 +13,12 @@ from components.host import DiskPlan
 from components.host.features import REMEDIES
 from components.host.plan import DATA_ROOT, Feature
 from components.preflight.contact import SUPPORTED_SYSTEMS, Contact
-from components.preflight.finding import Finding
 from galera_swarm.settings import Settings
 from galera_swarm.settings.memory import SYSTEM_MB
 from galera_swarm.settings.ports import OpenPort
 from providers.existing import UNINSTALL
 from providers.existing.mounts import ENCRYPTED_MOUNTS, HOW_TO_MOUNT
+from providers.server_checks import Finding
 
 #: Seconds. Certificates depend on this workstation's clock, point-in-time recovery on the servers'.
 CLOCK_WARNING, CLOCK_LIMIT = 2, 60
@@ -131,8 +131,8 @@ def host_keys(server: Contact, *, is_new: bool) -> Iterator[Finding]:
 def locked_disk(server: Contact) -> Finding | None:
     """Report an encrypted filesystem that Docker is waiting for, since every call to Docker would hang."""
     facts = server.facts
-    awaited = ", ".join(facts.all("awaited-mount"))
-    if not awaited or not (facts.all("encrypted-mount") or facts.one("encrypted-disk")):
+    awaited = ", ".join(facts.all("awaited"))
+    if not awaited or not (facts.all("encrypted-mount") or facts.one("encrypted")):
         return None
     if facts.info:
         problem = f"{awaited} is not mounted, so Docker would not start after a reboot"

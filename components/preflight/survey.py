@@ -22,13 +22,13 @@ from components.preflight.contact import (
     recorded_login,
 )
 from components.preflight.facts import facts_script
-from components.preflight.finding import Finding
 from components.preflight.group import DEFAULT_MTU, Group, Surveyed, disk_of
 from components.preflight.lost import has_only_staying_voters, obstacles
 from components.preflight.openssh import tried_with_openssh
 from galera_swarm.settings import Settings
 from galera_swarm.settings.model.existing import ExistingServer
 from galera_swarm.settings.sizing import Hardware
+from providers.server_checks import Finding
 from providers.ssh import HostKeyChangedError, Login, Session
 from providers.swarm.docker_releases import needs_alpn
 
@@ -62,6 +62,13 @@ class Survey:
     def warnings(self) -> list[Finding]:
         """Return the findings that do not stop a deployment."""
         return [finding for finding in self.findings if finding.is_warning]
+
+
+def report(stack: str, problems: Sequence[Finding]) -> str:
+    """Return the message with which a run ends before it has changed anything."""
+    noun = "problem" if len(problems) == 1 else "problems"
+    head = f"The servers of stack {stack} have {len(problems)} {noun}; nothing has been changed."
+    return "\n".join([head, *(f"  - {problem}" for problem in problems)])
 
 
 def survey_existing(

@@ -6,9 +6,9 @@
 from collections.abc import Mapping, Sequence
 
 from components.preflight.contact import Contact
-from components.preflight.finding import Finding
 from galera_swarm.settings import Settings
-from providers.load_balancer.virtual_ip import broken, unfit, views
+from providers.load_balancer.virtual_ip import CHECK, broken, unfit, views
+from providers.server_checks import Finding
 from providers.ssh import SshError
 
 
@@ -22,9 +22,6 @@ def findings(servers: Sequence[Contact], private_ips: Mapping[str, str], setting
     try:
         seen = views(sessions, known, address, settings.load_balancer.stats_port)
     except SshError as exc:
-        return [Finding(servers[0].name, "virtual IP", str(exc), "run this again")]
+        return [Finding(servers[0].name, CHECK, str(exc), "run this again")]
     is_set_up = any(view.configured for view in seen.values())
-    faults = [*unfit(seen, address), *(broken(seen, address) if is_set_up else ())]
-    return [
-        Finding(fault.server, "virtual IP", fault.problem, fault.fix, fault.is_warning) for fault in faults
-    ]
+    return [*unfit(seen, address), *(broken(seen, address) if is_set_up else ())]

@@ -8,10 +8,12 @@ from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
+from providers.server_checks import Finding
 from providers.ssh import Session
 
 SERVICE = "galera-swarm-virtual-ip"
 PROGRAM = f"/usr/local/sbin/{SERVICE}"
+CHECK = "virtual IP"
 _OTHERWISE = "or remove loadBalancer.virtualIp and give clients every server (`galera-swarm connect`)"
 
 #: Arguments: the virtual IP, a port of the load balancers, the server's own address, those of its peers.
@@ -45,17 +47,8 @@ class View:
     answer: str = ""
 
 
-@dataclass(frozen=True)
-class Fault:
-    """What is wrong on one server, and how to fix it."""
-
-    server: str
-    problem: str
-    fix: str
-    is_warning: bool = False
-
-    def __str__(self) -> str:
-        return f"{self.server}: {self.problem}; {self.fix}"
+def _finding(server: str, problem: str, fix: str, *, is_warning: bool = False) -> Finding:
+    return Finding(server, CHECK, problem, fix, is_warning)
 
 
 def views(
@@ -81,39 +74,43 @@ def views(
         return dict(zip(sessions, pool.map(ask, sessions), strict=True))
 
 
-def unfit(seen: Mapping[str, View], address: str) -> Iterator[Fault]:
+def unfit(seen: Mapping[str, View], address: str) -> Iterator[Finding]:
     """Yield why the network cannot carry the address, as far as can be seen before keepalived runs."""
     fix = f"put all servers in one layer-2 network (VLAN), {_OTHERWISE}"
     for name, view in seen.items():
         if view.isolated and len(seen) > 1:
             problem = f"{view.isolated} is a routed link without ARP neighbours, so {address} cannot move"
-            yield Fault(name, problem, fix)
+            yield _finding(name, problem, fix)
         elif view.routed:
             problem = f"it reaches other servers through a router, and {address} moves only within a VLAN"
-            yield Fault(name, problem, fix, is_warning=True)
+            yield _finding(name, problem, fix, is_warning=True)
     free = "set loadBalancer.virtualIp to an unused address"
     if foreign := [name for name, view in seen.items() if view.holds and not view.configured]:
-        yield Fault(foreign[0], f"{address} is already one of its own addresses", free)
+        yield _finding(foreign[0], f"{address} is already one of its own addresses", free)
     elif not any(view.configured for view in seen.values()):
         answered = [name for name, view in seen.items() if view.answer]
-        yield from (Fault(name, f"another host already answers at {address}", free) for name in answered[:1])
+        yield from (
+            _finding(name, f"another host already answers at {address}", free) for name in answered[:1]
+        )
 
 
-def broken(seen: Mapping[str, View], address: str) -> Iterator[Fault]:
+def broken(seen: Mapping[str, View], address: str) -> Iterator[Finding]:
     """Yield the faults once keepalived is set up: it must run everywhere, with one holder that all reach."""
     for name, view in seen.items():
         if not view.configured:
-            yield Fault(name, f"its keepalived is not set up for {address}", "run `galera-swarm up`")
+            yield _finding(name, f"its keepalived is not set up for {address}", "run `galera-swarm up`")
         elif not view.running:
-            yield Fault(name, "its keepalived is not running", f"run `sudo {PROGRAM} start` there")
+            yield _finding(name, "its keepalived is not running", f"run `sudo {PROGRAM} start` there")
     holders = [name for name, view in seen.items() if view.holds]
     if len(holders) > 1:
         problem = f"{' and '.join(holders)} hold {address} at the same time, so they do not hear each other"
-        yield Fault(holders[0], problem, "allow VRRP (IP protocol 112) between the servers in every firewall")
+        yield _finding(
+            holders[0], problem, "allow VRRP (IP protocol 112) between the servers in every firewall"
+        )
     elif not holders and not any(view.answer for view in seen.values()):
         fix = f"check the load balancers with `galera-swarm status`, and `journalctl -u {SERVICE}`"
-        yield from (Fault(name, f"no server holds {address}", fix) for name in list(seen)[:1])
+        yield from (_finding(name, f"no server holds {address}", fix) for name in list(seen)[:1])
     else:
         fix = f"the network must deliver addresses that it did not assign: reserve it there, {_OTHERWISE}"
         for name in (name for name, view in seen.items() if view.answer != "open"):
-            yield Fault(name, f"it does not reach the load balancer at {address}", fix)
+            yield _finding(name, f"it does not reach the load balancer at {address}", fix)

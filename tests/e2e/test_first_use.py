@@ -20,11 +20,12 @@ from pathlib import Path
 import pytest
 
 from components.host import DiskPlan
-from components.preflight.facts import Facts, facts_script
+from components.preflight.facts import facts_script
 from galera_swarm.sandbox.nodes.docker_cli import Docker
 from galera_swarm.sandbox.nodes.image_sources import FORKY
 from galera_swarm.sandbox.nodes.layout import checkout_layout
 from galera_swarm.sandbox.nodes.plain import plain_servers
+from providers.server_checks import Facts
 from tests.e2e.cloud import bring_images, docker, sandbox
 from tests.e2e.ledger import Ledger, endpoints_of, synced
 from tests.e2e.stack import ROOT, Stack, await_condition, dev_config

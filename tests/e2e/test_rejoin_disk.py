@@ -77,7 +77,8 @@ def test_a_disk_that_mounts_keeps_its_data_whatever_the_options(
     server: str, damage: str, message: str
 ) -> None:
     docker("exec", server, "sh", "-c", PREPARE + damage)
-    assert f"disk={message}" in bash(server, (ROOT / "components/host/shell/survey.sh").read_text()).stdout
+    survey = (ROOT / "components/host/shell/survey.sh").read_text()
+    assert f"disk={message}" in bash(server, f"{survey}print_survey\n").stdout
     done = bash(server, reset_script(NAME, DATA, stores=True, disk=True))
     assert done.returncode == 0, done.stderr
     assert bash(server, f"ls {DATA}").stdout.split() == ["backups", "lost+found", "volumes"]

@@ -1,9 +1,8 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # components/preflight/facts.py prepends the variables
-# Collects a server's facts for the preflight, the read-only checks of `up` and `doctor`. The entry point
-# tell_facts runs as root over SSH, and prints lines of `KEY VALUE`; `tell KEY` puts KEY before each line of
-# its input. A key may repeat or be missing, and memory and free space are in MiB. Nothing here changes a
-# file.
+# Extends survey.sh with the facts that only the preflight needs, the read-only checks of `up` and `doctor`. The
+# entry point tell_facts runs as root over SSH, also before host preparation. `tell KEY` puts KEY= before each
+# line of its input. Free space is in MiB. Nothing here changes a file.
 #
 # The "engine" is the Docker daemon. The `claim` is the file by which a stack marks a server as its own, and
 # the file `prepared` exists after host preparation. A `voter` is a swarm manager, and a `view` is a Galera
@@ -11,15 +10,12 @@
 # that disk, and disk_mark our file on it. Functions that are not defined here are those of host preparation.
 #
 # mounts_file lists the encrypted mount points that Docker must wait for. Such a mount is `unguarded` unless
-# it is listed there, shows the file mount_mark, and Docker's unit has mounts_drop_in. awaited_mounts is a
-# command that prints the ones that are not mounted. `instance` identifies the running machine, `counted` is
-# an address that a rate limit has seen, and `would-hide` is Docker data that the data disk would cover.
+# it is listed there, shows the file mount_mark, and Docker's unit has mounts_drop_in. `instance` identifies
+# the running machine, `counted` is an address that a rate limit has seen, and `would-hide` is Docker data that
+# the data disk would cover.
 # `offered` is the Docker version that apt would install, and `conflict` a package that this would remove.
 
-export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-
-tell() { sed "s/^/$1 /"; }
-runs_systemd() { [ -d /run/systemd/system ]; }
+tell() { sed "s/^/$1=/"; }
 
 tell_system() {
   local tool
@@ -33,7 +29,6 @@ tell_system() {
   tell claim <"$state_dir/claim"
   [ ! -s "$state_dir/prepared" ] || echo yes | tell prepared
   ! runs_systemd || timedatectl show -p NTPSynchronized --value | tell synchronized
-  awk '/^MemTotal:/ { print "memory", int($2 / 1024) } /^MemAvailable:/ { print "available", int($2 / 1024) }' /proc/meminfo
   getconf _NPROCESSORS_ONLN | tell cores
   for tool in ip ss flock ping; do command -v "$tool" >/dev/null || echo "$tool" | tell lacks; done
 }
@@ -46,9 +41,9 @@ tell_users() {
     $1 == "Name:" { name = $2 } $1 == "Uid:" { uid = $2 } $1 == "Gid:" { gid = $2 }
     $1 == "NSpid:" && uid { print (NF > 2 ? "container-user" : "host-process"), $2, uid ":" gid, name }' |
     while read -r key pid user; do
-      if [ "$key" = host-process ] || [ -d "/proc/$pid/root/run/secrets" ]; then echo "$key $user"; fi
+      if [ "$key" = host-process ] || [ -d "/proc/$pid/root/run/secrets" ]; then echo "$key=$user"; fi
     done | tr -cd '[:print:]\n' | sort -u
-  awk -F : '$3 && $7 ~ /sh$/ { print "host-account", $3 ":" $4, $1 }' /etc/passwd
+  awk -F : '$3 && $7 ~ /sh$/ { print "host-account=" $3 ":" $4, $1 }' /etc/passwd
 }
 
 tell_network() {
@@ -57,13 +52,11 @@ tell_network() {
     echo "${address%/*} $interface $(cat "/sys/class/net/$interface/mtu")"
   done | tell address
   ip -4 route show | tell route
-  tell ip-forward </proc/sys/net/ipv4/ip_forward
-  grep -lE '^\s*-?net.ipv4.(ip_forward|conf.all.forwarding)\s*=\s*0' /etc/sysctl.conf /etc/sysctl.d/*.conf | tell stops-forwarding
-  awk '$1 == "nameserver" { print $1, $2 }' /etc/resolv.conf
+  awk '$1 == "nameserver" { print $2 }' /etc/resolv.conf | tell nameserver
   ss -H -lntup | tell listener
   ! ufw status | grep -q '^Status: active' || echo ufw | tell firewall
   ! systemctl -q is-active firewalld || echo firewalld | tell firewall
-  sed -n 's/^src=\([^ ]*\) .*/counted \1/p' /proc/net/xt_recent/*
+  sed -n 's/^src=\([^ ]*\) .*/counted=\1/p' /proc/net/xt_recent/*
 }
 
 # Prints `encrypted-mount` for a path's mount point if it is on dm-crypt, also through LVM or RAID, and `unmounted` for
@@ -75,11 +68,11 @@ mounts_of() {
   for path; do
     path="$(readlink -m "$path")"
     until [ "${path:-/}" = / ] || mountpoint -q "$path"; do
-      ! findmnt --fstab -M "$path" >/dev/null || echo "unmounted $path"
+      ! findmnt --fstab -M "$path" >/dev/null || echo "unmounted=$path"
       path="$(dirname "$path")"
     done
     if [ "${path:-/}" = / ] || { [ "$disk_plan" != none ] && [ "$path" -ef "$data_root" ]; }; then continue; fi
-    ! lsblk -snro TYPE "$(findmnt -nvo SOURCE -M "$path" | tail -n 1)" | grep -qx crypt || echo "encrypted-mount $path"
+    ! lsblk -snro TYPE "$(findmnt -nvo SOURCE -M "$path" | tail -n 1)" | grep -qx crypt || echo "encrypted-mount=$path"
   done
 }
 
@@ -88,13 +81,12 @@ mounts_of() {
 tell_mounts() {
   local key path
   runs_systemd || return 0
-  { grep ^/ "$mounts_file" | tell encrypted-mount; mounts_of "$@"; } | sort -u | while read -r key path; do
-    echo "$key $path"
+  { grep ^/ "$mounts_file" | tell encrypted-mount; mounts_of "$@"; } | sort -u | while IFS='=' read -r key path; do
+    echo "$key=$path"
     [ "$key" = encrypted-mount ] || continue
-    grep -qxF "$path" "$mounts_file" && [ -e "$path/$mount_mark" ] && [ -e "$mounts_drop_in" ] || echo "unguarded-mount $path"
+    grep -qxF "$path" "$mounts_file" && [ -e "$path/$mount_mark" ] && [ -e "$mounts_drop_in" ] || echo "unguarded-mount=$path"
   done
-  [ ! -e "$state_dir/encrypted-disk" ] || echo yes | tell encrypted-disk
-  eval "$awaited_mounts" | tell awaited-mount
+  print_encryption
 }
 
 # A docker command would start a daemon that is stopped, through its socket.
@@ -110,8 +102,8 @@ tell_engine() {
     for image in "${images[@]}"; do timeout 20 docker image inspect -f x "$image" >/dev/null || echo "$image" | tell missing-image; done
     root="$(timeout 20 docker info -f '{{.DockerRootDir}}')"
     ! runs_systemd || systemctl is-enabled docker.service | tell at-boot
-    stat -L -c 'socket-group %G' /var/run/docker.sock
-    df -P -B1048576 /var/lib/containerd | awk 'NR == 2 { print "free-for-containerd", $4 }'
+    stat -L -c 'socket-group=%G' /var/run/docker.sock
+    df -P -B1048576 /var/lib/containerd | awk 'NR == 2 { print "free-for-containerd=" $4 }'
     ! grep -qs max-size /etc/docker/daemon.json || echo yes | tell logs-rotate
   else
     printf '%s\n' "${images[@]}" | tell missing-image
@@ -120,12 +112,12 @@ tell_engine() {
   (cd "$root/volumes" && grep -H . -- */_data/.galera-swarm/view) | tell view
   tell_mounts "${root:-$data_root}"{,/volumes} /var/lib/containerd
   until [ -d "$root" ]; do root="$(dirname "$root")"; done
-  df -P -B1048576 "$root" | awk 'NR == 2 { print "free", $4 }'
+  df -P -B1048576 "$root" | awk 'NR == 2 { print "free=" $4 }'
   # A data disk is measured as a device, since it is not mounted at first.
   if [ "$disk_plan" = none ]; then
-    df -P -B1048576 "$root" | awk 'NR == 2 { print "disk-size", $2 }'
+    df -P -B1048576 "$root" | awk 'NR == 2 { print "disk-size=" $2 }'
   else
-    blockdev --getsize64 "$disk_device" | awk '{ printf "disk-size %d\n", $1 / 1048576 }'
+    blockdev --getsize64 "$disk_device" | awk '{ printf "disk-size=%d\n", $1 / 1048576 }'
   fi
 }
 
@@ -158,7 +150,7 @@ tell_docker_package() {
     said="$(apt_dry "${lists[@]}" update)" || status=$?
   fi
   [ "$status" -ne 0 ] || said+=$'\n'"$(apt_dry "${lists[@]}" -s install docker.io)" || status=$?
-  sed -n -E 's/^Remv ([^ ]*).*/conflict \1/p; s/^Inst docker\.io \(([0-9]+:)?([0-9.]+).*/offered \2/p' <<<"$said"
+  sed -n -E 's/^Remv ([^ ]*).*/conflict=\1/p; s/^Inst docker\.io \(([0-9]+:)?([0-9.]+).*/offered=\2/p' <<<"$said"
   [ "$status" -ne 100 ] || { grep -E '^(E: |W: Failed)' <<<"$said" || echo apt fails; } | head -n 1 | tell no-source
   rm -rf "$room"
 }
@@ -167,21 +159,22 @@ tell_docker_package() {
 tell_obstacles() {
   local i
   [ ! -s "$state_dir/prepared" ] || return 0
-  for i in "${!features[@]}"; do has_feature "${features[$i]}" || echo "kernel-lacks ${features[$i]}"; done
+  for i in "${!features[@]}"; do has_feature "${features[$i]}" || echo "kernel-lacks=${features[$i]}"; done
   ! has_engine || return 0
   if [ "$(os_family)" = debian ]; then
     tell_docker_package
   elif [ "$(os_family)" = redhat ] && [ ! -e /etc/yum.repos.d/docker-ce.repo ]; then
-    curl -fsSL --max-time 20 -o /dev/null "$engine_repository" || echo "no-source $engine_repository does not answer"
+    curl -fsSL --max-time 20 -o /dev/null "$engine_repository" || echo "no-source=$engine_repository does not answer"
   fi
 }
 
 tell_facts() {
   tell_system
+  print_kernel
   tell_users
   tell_network
   tell_engine
   tell_disk
   tell_obstacles
-  echo 'end yes'
+  echo end=yes
 } 2>/dev/null

@@ -54,7 +54,7 @@ as_metrics() {
     function disk(of, free, all) { if (all > 0) print "galera_swarm_server_disk_left{mountpoint=\"" value "\",of=\"" of "\"}", free / all }
     { key = value = $0; sub(/=.*/, "", key); sub(/^[^=]*= ?/, "", value); $0 = value }
     key == "system" { sub(/^[^\/]*/, "", value); if (!seen[value]++) { disk("space", $1, $1 + $2); disk("inodes", $3, $4) } }
-    key !~ /^(system|data|swarm|engine|kernel|daemon-json|time|Mem.*)$/ && !seen[key value]++ {
+    key !~ /^(system|data|swarm|engine|kernel|daemon-json|time|memory|available)$/ && !seen[key value]++ {
       print "galera_swarm_server_fact{key=\"" key "\",value=\"" value "\"} 1"
     }'
 }

@@ -2,7 +2,7 @@
 # shellcheck disable=SC2034,SC2154 # components/preflight/reach.py appends the rest of the script
 # Connectivity probes for the preflight, the read-only checks of `up` and `doctor`. reach.py appends calls of
 # try_peer, try_registry or tell_overlay, and runs the script as root over SSH. Each try_* prints a line of
-# `KEY VALUE` for each problem. `inside` is empty, or the command that enters a container's network.
+# KEY=value for each problem. `inside` is empty, or the command that enters a container's network.
 # echoes ADDRESS SIZE pings without fragmentation; 28 bytes are headers, and 84 is ping's default size.
 
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -22,11 +22,11 @@ echoes() { "${inside[@]}" ping -n -q -M 'do' -c 1 -w 3 -s $(($2 - 28)) "$1" >/de
 # $1 name, $2 address, $3 packet size, then TCP ports.
 try_peer() {
   local port
-  for port in "${@:4}"; do [ "$(tcp "$2" "$port")" != blocked ] || echo "blocked $1 $port" & done
-  if ! command -v ping >/dev/null; then echo "untested $1"
+  for port in "${@:4}"; do [ "$(tcp "$2" "$port")" != blocked ] || echo "blocked=$1 $port" & done
+  if ! command -v ping >/dev/null; then echo "untested=$1"
   elif echoes "$2" "$3"; then :
-  elif echoes "$2" 84; then echo "too-large $1"
-  else echo "no-echo $1"; fi
+  elif echoes "$2" 84; then echo "too-large=$1"
+  else echo "no-echo=$1"; fi
   wait
 }
 
@@ -38,7 +38,7 @@ try_registry() {
     [ "$(tcp "$1" "$2")" != open ] || return 0
     shift 2
   done
-  echo "registry $name"
+  echo "registry=$name"
 }
 
 # Prints process id, address and MTU of one container on the network $1.
@@ -48,6 +48,6 @@ tell_overlay() {
   [ -n "$container" ] || return 0
   read -r pid address < <(docker inspect -f "{{.State.Pid}} {{(index .NetworkSettings.Networks \"$1\").IPAddress}}" "$container")
   nsenter -t "$pid" -n ip -o addr show to "$address" | while read -r _ interface _; do
-    echo "overlay $pid $address $(nsenter -t "$pid" -n ip -o link show "$interface" | sed 's/.* mtu \([0-9]*\).*/\1/')"
+    echo "overlay=$pid $address $(nsenter -t "$pid" -n ip -o link show "$interface" | sed 's/.* mtu \([0-9]*\).*/\1/')"
   done
 }

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from galera_swarm.cli.client import server_host_checks as host
 from galera_swarm.cli.client import server_swarm_checks as swarm
-from galera_swarm.cli.client.server_findings import Remedy, Server, Severity
+from galera_swarm.cli.client.server_findings import Fault, Remedy, Server, Severity
 
 _BROKEN, _PROBLEM, _WARNING = Severity.BROKEN, Severity.PROBLEM, Severity.WARNING
 
@@ -23,10 +23,21 @@ class Check:
     severity: Severity
     remedy: Remedy
 
-    @property
-    def stops_containers(self) -> bool:
-        """Return whether its finding explains why members, services and addresses on that server fail."""
-        return self.severity is _BROKEN or self.find in (host.missing_chains, host.no_forwarding)
+    def run(self, server: Server) -> Fault | None:
+        """Return the finding; None if the server passes."""
+        if not (problem := self.find(server)):
+            return None
+        is_broken = self.severity is _BROKEN
+        return Fault(
+            server.name,
+            self.topic,
+            problem,
+            self.remedy.advice(server.name),
+            is_warning=self.severity is _WARNING,
+            remedy=self.remedy,
+            is_broken=is_broken,
+            stops_containers=is_broken or self.find in (host.missing_chains, host.no_forwarding),
+        )
 
 
 #: Only the first finding that makes a server broken is reported. So a cause stands before its consequences,

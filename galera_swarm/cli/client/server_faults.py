@@ -11,7 +11,7 @@ from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.client.readiness import irreplaceable
 from galera_swarm.cli.client.server_checks import CHECKS
 from galera_swarm.cli.client.server_clocks import Clock
-from galera_swarm.cli.client.server_findings import RUNBOOK, Fault, Remedy, Server, Severity
+from galera_swarm.cli.client.server_findings import RUNBOOK, Fault, Remedy, Server
 from galera_swarm.cli.client.server_survey import Survey
 from galera_swarm.cli.client.server_swarm_checks import PATCHING_LABEL, needs_restart
 from providers.swarm.docker_view import SERVER_LABEL, Node
@@ -76,11 +76,14 @@ class Diagnosis:
         resets = [fault for fault in found if fault.remedy in (Remedy.REJOIN, Remedy.RESET)]
         if len(resets) == 1 and self.manager and not irreplaceable(self.outputs, resets[0].server):
             return found
-        return [replace(fault, remedy=Remedy.BY_HAND) if fault in resets else fault for fault in found]
+        return [
+            replace(fault, remedy=Remedy.BY_HAND, fix=Remedy.BY_HAND.value) if fault in resets else fault
+            for fault in found
+        ]
 
     def faults(self) -> list[Fault]:
         """Return the findings of broken servers, at most one for each."""
-        return [fault for fault in self.findings() if fault.severity is Severity.BROKEN]
+        return [fault for fault in self.findings() if fault.is_broken]
 
     def _recorded(self, server: str) -> str | None:
         return next(
@@ -99,9 +102,9 @@ class Diagnosis:
             recorded_node=self._recorded(name),
         )
         found = [
-            Fault(name, problem, check.remedy, check.topic, check.severity, check.stops_containers)
+            fault
             for check in CHECKS
-            if (server.seen.root or check.topic == "checks") and (problem := check.find(server))
+            if (server.seen.root or check.topic == "checks") and (fault := check.run(server))
         ]
-        consequences = [fault for fault in found if fault.severity is Severity.BROKEN][1:]
+        consequences = [fault for fault in found if fault.is_broken][1:]
         return [fault for fault in found if fault not in consequences]

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from enum import Enum
 
 from galera_swarm.cli.client.server_survey import StuckTask, Survey
+from providers.server_checks import Finding
 from providers.swarm.docker_view import Node
 
 RUNBOOK = "docs/runbooks/servers.md#a-server-is-broken"
@@ -46,35 +47,26 @@ class Remedy(Enum):
     WATCHDOG = "Run `sudo systemctl enable --now galera-swarm-priority` there."
     INSPECT = "If that lasts, look for the cause with `galera-swarm ssh {server}`."
 
+    def advice(self, server: str) -> str:
+        """Return the advice for that server."""
+        return self.value.format(server=server)
+
     @property
     def is_repaired_by_up(self) -> bool:
         """Return whether `up` ends the fault without another step."""
         return self in (Remedy.UP, Remedy.RESTART, Remedy.FIREWALL)
 
 
-@dataclass(frozen=True)
-class Fault:
-    """A finding of one check on one server.
+@dataclass(frozen=True, kw_only=True)
+class Fault(Finding):
+    """A finding on a deployed server, with what `up` and `rejoin` need to act on it. `fix` is a sentence.
 
-    stops_containers: it explains why members, services and addresses on that server fail.
+    is_broken: see `Severity`. stops_containers: it explains why members, services and addresses there fail.
     """
 
-    server: str
-    problem: str
     remedy: Remedy
-    topic: str = "swarm"
-    severity: Severity = Severity.BROKEN
-    stops_containers: bool = True
-
-    @property
-    def is_warning(self) -> bool:
-        """Return whether the stack still counts as healthy."""
-        return self.severity is Severity.WARNING
-
-    @property
-    def fix(self) -> str:
-        """Return the advice, as a sentence."""
-        return self.remedy.value.format(server=self.server)
+    is_broken: bool
+    stops_containers: bool
 
     def __str__(self) -> str:
         return f"{self.server}: {self.problem}. {self.fix}"

@@ -1,7 +1,7 @@
 """The checks of a server's disks, memory, firewall and boot. Each returns its finding, or an empty text.
 
-server_checks.py gives each check its severity and remedy. `server.seen` is the server's survey: `value` and
-`values` return the KEY=value lines of components/host/shell/survey.sh, and `root` is Docker's directory.
+server_checks.py gives each check its severity and remedy. `server.seen` is the server's survey: `facts` has
+the lines of components/host/shell/survey.sh, and `root` is Docker's directory.
 """
 
 import json
@@ -27,7 +27,7 @@ def awaited_mount(server: Server) -> str:
     A data disk that is not encrypted needs no unlocking, and is left to `unusable_disk`.
     """
     seen = server.seen
-    is_locked = seen.awaited_mounts and (seen.value("encrypted") or not seen.disk)
+    is_locked = seen.awaited_mounts and (seen.facts.one("encrypted") or not seen.disk)
     return f"Docker waits for {seen.awaited_mounts}" if is_locked else ""
 
 
@@ -36,7 +36,7 @@ def unusable_disk(server: Server) -> str:
 
 
 def read_only_system(server: Server) -> str:
-    paths = ", ".join(server.seen.values("read-only"))
+    paths = ", ".join(server.seen.facts.all("read-only"))
     return paths and f"the filesystem of {paths} is read-only"
 
 
@@ -73,7 +73,7 @@ def filling_disk(server: Server) -> str:
 
 
 def low_memory(server: Server) -> str:
-    available, total = (int(server.seen.value(key) or 0) // 1024 for key in ("MemAvailable", "MemTotal"))
+    available, total = map(server.seen.facts.number, ("available", "memory"))
     return f"only {available} of its {total} MB of memory are available" * (available < LOW_MEMORY * total)
 
 
@@ -82,7 +82,7 @@ def _jumps(seen: Survey) -> set[str] | None:
 
     The result is None if unknown.
     """
-    return None if "the rules of iptables" in seen.values("unknown") else set(seen.values("jump"))
+    return None if "the rules of iptables" in seen.facts.all("unknown") else set(seen.facts.all("jump"))
 
 
 def open_firewall(server: Server) -> str:
@@ -92,9 +92,9 @@ def open_firewall(server: Server) -> str:
     is loaded, which closes them without iptables, as on an existing server.
     """
     seen, jumps = server.seen, _jumps(server.seen)
-    if jumps is None or not seen.value("closes") or seen.value("table"):
+    if jumps is None or not seen.facts.one("closes") or seen.facts.one("table"):
         return ""
-    is_open = not jumps >= _FIREWALL_JUMPS or seen.value("open-ipv6")
+    is_open = not jumps >= _FIREWALL_JUMPS or seen.facts.one("open-ipv6")
     return "the stack's firewall rules are gone, so its ports may be open to everybody" if is_open else ""
 
 
@@ -104,7 +104,7 @@ def missing_chains(server: Server) -> str:
     Docker creates them only when it starts. Since release 28, FORWARD leads to DOCKER-FORWARD.
     """
     seen, jumps = server.seen, _jumps(server.seen)
-    if jumps is None or not seen.local or not seen.value("needs-chains"):
+    if jumps is None or not seen.local or not seen.facts.one("needs-chains"):
         return ""
     if "PREROUTING DOCKER" in jumps and jumps & {"FORWARD DOCKER", "FORWARD DOCKER-FORWARD"}:
         return ""
@@ -113,17 +113,17 @@ def missing_chains(server: Server) -> str:
 
 def no_forwarding(server: Server) -> str:
     """Report that IP forwarding is off. Docker enables forwarding only when it starts."""
-    is_off = server.seen.local and server.seen.value("ip-forward") == "0"
+    is_off = server.seen.local and server.seen.facts.one("ip-forward") == "0"
     return "net.ipv4.ip_forward is 0, so no client reaches a container" if is_off else ""
 
 
 def forwarding_at_risk(server: Server) -> str:
-    files = ", ".join(server.seen.values("stops-forwarding"))
+    files = ", ".join(server.seen.facts.all("stops-forwarding"))
     return files and f"reloading {files} can switch net.ipv4.ip_forward off, and cut off all clients"
 
 
 def lost_mount(server: Server) -> str:
-    paths = ", ".join(server.seen.values("awaited")) if server.seen.local and not server.seen.disk else ""
+    paths = ", ".join(server.seen.facts.all("awaited")) if server.seen.local and not server.seen.disk else ""
     return paths and f"{paths} is not mounted, so Docker would not start after a reboot"
 
 
@@ -140,47 +140,47 @@ def _unit_faults(seen: Survey) -> Iterator[str]:
 
     Docker starts the units that it requires, unless they are masked.
     """
-    states = {unit: state for unit, state, *_ in map(str.split, seen.values("unit"))}
+    states = {unit: state for unit, state, *_ in map(str.split, seen.facts.all("unit"))}
     ssh = {state for unit, state in states.items() if unit.startswith("ssh")} - {"alias"}
     for unit, state in states.items():
         if (state in _STAYS_OFF and unit == "docker.service") or (state == "masked" and "ssh" not in unit):
             yield f"{unit} is {state}"
     if ssh and ssh <= {*_STAYS_OFF}:
         yield "its SSH daemon is disabled"
-    if (target := seen.value("target").rpartition("/")[2]) in ("rescue.target", "emergency.target"):
+    if (target := seen.facts.one("target").rpartition("/")[2]) in ("rescue.target", "emergency.target"):
         yield f"it boots into {target}"
-    if program := seen.value("lacks-program"):
+    if program := seen.facts.one("lacks-program"):
         yield f"Docker requires {program}, which is missing or not executable"
 
 
 def _mount_faults(seen: Survey) -> Iterator[str]:
-    for device in seen.values("missing-device"):
+    for device in seen.facts.all("missing-device"):
         yield f"/etc/fstab requires the missing device {device}"
-    if seen.value("not-in-fstab"):
+    if seen.facts.one("not-in-fstab"):
         yield f"/etc/fstab lacks the data disk at {seen.root}"
 
 
 def _docker_faults(seen: Survey) -> Iterator[str]:
-    if seen.value("autolock"):
+    if seen.facts.one("autolock"):
         yield "the swarm has autolock on"
-    if key := seen.value("refused-key"):
+    if key := seen.facts.one("refused-key"):
         yield f"/etc/docker/daemon.json sets {key}, which Docker refuses in a swarm"
     try:
-        json.loads(seen.value("daemon-json").strip() or "{}")
+        json.loads(seen.facts.one("daemon-json") or "{}")
     except json.JSONDecodeError:
         yield "/etc/docker/daemon.json is not valid JSON"
     else:
-        if seen.value("invalid-settings"):
+        if seen.facts.one("invalid-settings"):
             yield "`dockerd --validate` refuses /etc/docker/daemon.json"
 
 
 def stopped_watchdog(server: Server) -> str:
     """Report that the service which keeps the firewall closed and kills a thrashing server does not run."""
     effect = "nothing restores a flushed firewall or kills a database server that thrashes"
-    return server.seen.value("watchdog") and f"galera-swarm-priority is stopped, so {effect}"
+    return server.seen.facts.one("watchdog") and f"galera-swarm-priority is stopped, so {effect}"
 
 
 def unknown(server: Server) -> str:
     """Report the facts that the survey could not read."""
-    subjects = " and ".join(server.seen.values("unknown"))
+    subjects = " and ".join(server.seen.facts.all("unknown"))
     return subjects and f"{subjects} could not be read"

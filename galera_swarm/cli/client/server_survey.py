@@ -15,6 +15,7 @@ from typing import Any
 
 from galera_swarm.cli.client.outputs import Outputs
 from providers.existing.mounts import AWAITED_MOUNTS
+from providers.server_checks import Facts
 from providers.ssh import Session
 from providers.swarm.docker_view import LocalSwarm, Node, parse_local_swarm, parse_node
 
@@ -76,7 +77,7 @@ class Survey:
     root: Docker's directory; empty if the server is not prepared, or if the script failed.
     disk: what is wrong with its filesystem.
     local: None if Docker does not answer, and then `engine` says why.
-    facts: the values of each key of survey.sh. ahead: its clock minus this machine's, in seconds.
+    facts: all lines of survey.sh. ahead: its clock minus this machine's, in seconds.
     nodes, services, tasks: set by `with_swarm`, and only on a manager that has a leader.
     """
 
@@ -85,29 +86,21 @@ class Survey:
     filesystems: Sequence[Filesystem] = ()
     engine: str = ""
     local: LocalSwarm | None = None
-    facts: Mapping[str, Sequence[str]] = field(default_factory=dict, repr=False)
+    facts: Facts = field(default_factory=Facts, repr=False)
     ahead: float | None = None
     nodes: Sequence[Node] = ()
     services: Mapping[str, Any] = field(default_factory=dict)
     tasks: Sequence[StuckTask] = ()
 
-    def values(self, key: str) -> Sequence[str]:
-        """Return every value of a fact."""
-        return self.facts.get(key, ())
-
-    def value(self, key: str) -> str:
-        """Return the first value of a fact; empty if there is none."""
-        return next(iter(self.values(key)), "")
-
     @property
     def swarm_spec(self) -> Mapping[str, Any]:
         """Return the swarm's settings, which only a manager with a leader knows."""
-        return (json.loads(self.value("swarm") or "{}").get("Cluster") or {}).get("Spec") or {}
+        return (json.loads(self.facts.one("swarm") or "{}").get("Cluster") or {}).get("Spec") or {}
 
     @property
     def awaited_mounts(self) -> str:
         """Return the mount points that keep Docker from starting now."""
-        return "" if self.local else ", ".join(self.values("awaited"))
+        return "" if self.local else ", ".join(self.facts.all("awaited"))
 
 
 def backup_directory(outputs: Outputs, server: str) -> str:
@@ -129,7 +122,8 @@ def survey_host(server: Session, backups: str = "", *, is_passive: bool = False)
     """
     values = {"backups": backups, "awaited_mounts": AWAITED_MOUNTS, "passive": "yes" * is_passive}
     head = "".join(f"{name}={shlex.quote(value)}\n" for name, value in values.items())
-    return parse_survey(server.run("sh", stdin=head + _SCRIPT.read_text(), timeout_seconds=60).stdout)
+    script = f"{head}{_SCRIPT.read_text()}print_survey\n"
+    return parse_survey(server.run("sh", stdin=script, timeout_seconds=60).stdout)
 
 
 def parse_survey(output: str) -> Survey:
@@ -137,32 +131,28 @@ def parse_survey(output: str) -> Survey:
 
     Call it as soon as the script has ended, since it compares the clocks.
     """
-    facts: dict[str, list[str]] = {}
-    for line in output.split("\n"):
-        key, _, value = line.partition("=")
-        facts.setdefault(key, []).append(value)
-    if "time" not in facts:  # its last line
-        return Survey(facts={"unknown": ["the state of its disks, firewall and Docker"]})
-    found = Survey(facts=facts)
-    return replace(
-        found,
-        root=found.value("root"),
-        disk=": ".join(filter(None, (found.value("disk"), found.value("kernel")))),
-        filesystems=_filesystems(found),
-        engine=found.value("engine"),
-        local=parse_local_swarm(found.value("swarm")) if "swarm" in facts else None,
-        ahead=int(found.value("time")) - time.time() if found.value("time").isdecimal() else None,
+    facts = Facts.parse(output)
+    if "time" not in facts.reported:  # its last line
+        return Survey(facts=Facts({"unknown": ["the state of its disks, firewall and Docker"]}))
+    return Survey(
+        facts=facts,
+        root=facts.one("root"),
+        disk=": ".join(filter(None, (facts.one("disk"), facts.one("kernel")))),
+        filesystems=_filesystems(facts),
+        engine=facts.one("engine"),
+        local=parse_local_swarm(facts.one("swarm")) if facts.one("swarm") else None,
+        ahead=int(facts.one("time")) - time.time() if facts.one("time").isdecimal() else None,
     )
 
 
-def _filesystems(found: Survey) -> list[Filesystem]:
+def _filesystems(facts: Facts) -> list[Filesystem]:
     """Return each filesystem once, under its most important use.
 
     `df` prints a dash for a number that is unknown.
     """
     by_mount: dict[str, Filesystem] = {}
     for holds in ("data", "system", "backups"):
-        for *words, mount in (row.split(maxsplit=4) for row in found.values(holds)):
+        for *words, mount in (row.split(maxsplit=4) for row in facts.all(holds)):
             free, used, free_inodes, inodes = (int(word) if word.isdecimal() else 0 for word in words)
             sizes = {"free_kib": free, "used_kib": used, "free_inodes": free_inodes, "inodes": inodes}
             by_mount.setdefault(mount, Filesystem(mount=mount, holds=holds, **sizes))

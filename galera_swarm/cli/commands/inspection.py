@@ -13,7 +13,7 @@ from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.terminal.device import device_of
 
 if TYPE_CHECKING:
-    from components.preflight import Finding
+    from providers.server_checks import Finding
 
 
 def _status(options: Namespace) -> int:

@@ -6,7 +6,6 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from components.preflight import Finding
 from galera_swarm.cli.client.stack import DeployedStack
 from galera_swarm.cli.status.problems import Problem, assess
 from galera_swarm.cli.status.report import collect
@@ -14,6 +13,7 @@ from galera_swarm.cli.status.verdict import state, verdict
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.terminal.device import device_of
 from galera_swarm.workstation.terminal.fitting import Block, fit
+from providers.server_checks import Finding
 
 
 def conclude(stack: DeployedStack, findings: Sequence[Finding]) -> None:

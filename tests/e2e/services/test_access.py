@@ -10,8 +10,9 @@ import pytest
 
 from components.host import DiskPlan
 from components.monitoring.config import AUTHORITY
-from components.preflight.facts import Facts, facts_script
+from components.preflight.facts import facts_script
 from galera_swarm.sandbox.nodes.networks import PLANS
+from providers.server_checks import Facts
 from tests.e2e.cloud import node_container, on_node
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import full_stack

@@ -4,9 +4,8 @@ import functools
 import io
 import json
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import asdict
 
-from components.preflight import Finding, Survey, survey_existing, survey_ordered
+from components.preflight import Survey, survey_existing, survey_ordered
 from galera_swarm.cli.client.hosts import hosts
 from galera_swarm.cli.client.stack import DeployedStack
 from galera_swarm.cli.operations.deploy.engine_run import EngineStack
@@ -17,6 +16,7 @@ from galera_swarm.workstation.checkout import ROOT
 from galera_swarm.workstation.environment import program_lists_servers
 from galera_swarm.workstation.terminal.device import device_of
 from galera_swarm.workstation.terminal.layout import show
+from providers.server_checks import Finding
 from providers.ssh import Session
 
 INVALID, UNHEALTHY = 1, 2
@@ -90,7 +90,7 @@ def screen(names: list[str], found: Survey) -> list[str]:
 def document(names: list[str], found: Survey) -> dict[str, object]:
     """Return the findings as JSON."""
     findings = [
-        {key: value for key, value in asdict(finding).items() if key != "is_warning"}
+        {key: getattr(finding, key) for key in ("server", "check", "problem", "fix")}
         | {"severity": "warning" if finding.is_warning else "problem"}
         for finding in found.findings
     ]

@@ -2,13 +2,14 @@
 
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 
-from components.preflight import Finding
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.client.server_clocks import skew
 from galera_swarm.cli.client.server_faults import Diagnosis
 from galera_swarm.cli.client.server_survey import Survey, backup_directory, survey_host, with_swarm
 from galera_swarm.services.agent_common.masking import printable
+from providers.server_checks import Finding
 from providers.ssh import Session, SshError
 
 _NO_LEADER = "See docs/runbooks/servers.md#the-swarm-has-no-leader"
@@ -44,7 +45,7 @@ def _findings(diagnosis: Diagnosis) -> Iterator[Finding]:
     `status` names a missing leader and differing clocks once for the stack, and `doctor` by server.
     """
     for fault in diagnosis.findings():
-        yield Finding(fault.server, fault.topic, printable(fault.problem), fault.fix, fault.is_warning)
+        yield replace(fault, problem=printable(fault.problem))
     for name, seen in diagnosis.surveys.items():
         if seen.local and seen.local.is_leaderless and not diagnosis.manager:
             yield Finding(name, "swarm", "the swarm does not have a leader", _NO_LEADER)

@@ -37,8 +37,8 @@ _HEALTHY = {
     "needs-chains": "yes",
     "closes": "yes",
     "ip-forward": "1",
-    "MemTotal": "4000000",
-    "MemAvailable": "400000",
+    "memory": "3906",
+    "available": "390",
     "unit": ["docker.service enabled enabled", "ssh.service disabled", "ssh.socket enabled"],
 }
 _SYNCED = "wsrep_local_state_comment=Synced\nwsrep_cluster_status=Primary\nwsrep_cluster_size=3\n"

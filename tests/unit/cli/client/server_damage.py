@@ -2,9 +2,9 @@
 
 from collections.abc import Mapping
 
-from components.preflight import Finding
 from galera_swarm.cli.client.server_faults import PATCHING_LABEL
 from galera_swarm.cli.operations.doctor.servers import diagnose
+from providers.server_checks import Finding
 from tests.unit.cli.client.fake_server import CHAINS, FIREWALL, NAMES, OUTPUTS, Damage, FakeServer
 
 STOPPED = {"swarm": [], "engine": "it is not running"}
@@ -50,7 +50,7 @@ WARNINGS = {
     "of / has 5 % of its space left": Damage({"system": "500000 9500000 0 0 /"}),
     "of / has 1 % of its inodes left": Damage({"system": "500000 500000 1000 65536 /"}),
     "of /run has 8 % of its space left": Damage({"system": "4000 45000 0 0 /run"}),
-    "only 97 of its 3906 MB": Damage({"MemAvailable": "100000"}),
+    "only 97 of its 3906 MB": Damage({"available": "97"}),
     "reloading /etc/sysctl.conf": Damage({"stops-forwarding": "/etc/sysctl.conf"}),
     "docker.service is disabled": Damage({"unit": "docker.service disabled enabled"}),
     "containerd.service is masked": Damage({"unit": "containerd.service masked enabled"}),

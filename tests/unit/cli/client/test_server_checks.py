@@ -9,12 +9,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from components.preflight import Finding
 from galera_swarm.cli.client.server_checks import CHECKS
 from galera_swarm.cli.operations.doctor.servers import diagnose
 from galera_swarm.cli.status.faults import stack_faults
 from galera_swarm.cli.status.live import StackNow, ask_stack
 from galera_swarm.cli.status.servers import diagnosed
+from providers.server_checks import Finding
 from tests.unit.cli.client.fake_server import NAMES, OUTPUTS, Damage, FakeServer
 from tests.unit.cli.client.server_damage import FAILED, HEALTHY, LEFT, PROBLEMS, WARNINGS, doctor
 
@@ -94,7 +94,7 @@ def test_status_and_doctor_agree_on_findings_severities_and_fixes(drawn: dict[st
 
 def test_a_flushed_filter_gives_both_findings_and_leaves_the_server_a_working_node() -> None:
     diagnosis = status({"db-2": Damage({"jump": "PREROUTING DOCKER"})})[0].diagnosis
-    found = [(fault.topic, fault.remedy.is_repaired_by_up) for fault in diagnosis.findings()]
+    found = [(fault.check, fault.remedy.is_repaired_by_up) for fault in diagnosis.findings()]
     assert (found, diagnosis.faults()) == ([("firewall", True), ("chains", True)], [])
 
 

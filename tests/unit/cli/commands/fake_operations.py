@@ -10,7 +10,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from components.preflight import Finding, Survey
+from components.preflight import Survey
 from galera_swarm.cli.operations.deploy import status_check
 from galera_swarm.cli.operations.drill.report import Outcome
 from galera_swarm.cli.operations.galera.evidence import Evidence
@@ -19,6 +19,7 @@ from galera_swarm.cli.operations.monitoring.top_queries import Query
 from galera_swarm.cli.operations.repair.plan import Plan
 from galera_swarm.cli.status import after_up
 from galera_swarm.workstation.terminal.device import Device
+from providers.server_checks import Finding
 from tests.unit.cli.commands.fake_cluster import AT, UUID, FakeCluster
 from tests.unit.cli.operations.deploy.fake_stack import FakeStack
 from tests.unit.cli.operations.deploy.plan_steps import GUEST, step

@@ -9,10 +9,10 @@ import pytest
 
 from components.preflight import survey
 from components.preflight.contact import Contact, ContactError
-from components.preflight.facts import Facts
-from components.preflight.finding import Finding
+from components.preflight.facts import PreflightFacts
 from galera_swarm.settings import Settings
 from galera_swarm.settings.model.existing import ExistingServer
+from providers.server_checks import Finding
 from providers.ssh import Completed, Login, Session
 
 DOCKER = {
@@ -83,7 +83,7 @@ class FakeServers(dict[str, FakeServer]):
             "route": ["default via 192.0.2.254 dev eth0", "10.0.0.0/24 dev eth1"],
         } | server.facts
         lines = [
-            f"{key} {value}"
+            f"{key}={value}"
             for key, values in facts.items()
             for value in (values if isinstance(values, list) else [values])
         ]
@@ -105,6 +105,6 @@ class FakeServers(dict[str, FakeServer]):
             name=entry.name,
             login=login,
             session=cast("Session", server),
-            facts=Facts.parse("\n".join(lines)),
+            facts=PreflightFacts.parse("\n".join(lines)),
             **values,
         )

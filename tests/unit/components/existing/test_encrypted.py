@@ -45,20 +45,20 @@ def test_an_empty_mount_point_stops_only_a_new_server_without_a_data_disk(projec
     ("entry", "facts"),
     [
         ({}, {"encrypted-mount": ROOT}),
-        ({"dataDisk": "/dev/vg/data"}, {"disk": "blank", "encrypted-disk": "yes"}),
+        ({"dataDisk": "/dev/vg/data"}, {"disk": "blank", "encrypted": "yes"}),
     ],
 )
 def test_a_locked_disk_stops_up(project: Project, entry: dict[str, str], facts: dict[str, str]) -> None:
     entries, server = [listed(1)[0] | entry, *listed(2, 3)], project.servers["192.0.2.1"]
     server.facts |= facts
     project.up(entries)
-    server.facts |= {"awaited-mount": ROOT, "info": ""}
+    server.facts |= {"awaited": ROOT, "info": ""}
     with pytest.raises(Exception, match=f"(?s)have 1 problem.*db-1: disk: Docker waits for {ROOT}. Fix: "):
         project.up(entries)
 
 
 def test_a_listed_filesystem_that_a_running_docker_lacks_is_not_called_locked(project: Project) -> None:
     project.up(listed(1, 2, 3))
-    project.servers["192.0.2.1"].facts |= {"encrypted-mount": "/backups", "awaited-mount": "/backups"}
+    project.servers["192.0.2.1"].facts |= {"encrypted-mount": "/backups", "awaited": "/backups"}
     with pytest.raises(Exception, match="/backups is not mounted, so Docker would not start after a reboot"):
         project.up(listed(1, 2, 3))

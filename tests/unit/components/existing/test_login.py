@@ -238,7 +238,7 @@ def test_a_sudo_that_asks_for_a_password_is_refused(as_deploy: tuple[Login, Sess
     with pytest.raises(
         ContactError, match=r"cannot use sudo without a password.*deploy ALL=\(ALL\) NOPASSWD"
     ):
-        examine("db-1", *as_deploy, "echo end yes")
+        examine("db-1", *as_deploy, "echo end=yes")
 
 
 @pytest.mark.parametrize(("mode", "fixes"), [(0o600, []), (0o644, ["run `chmod 600` on that key"])])
@@ -248,7 +248,7 @@ def test_a_key_that_only_paramiko_takes_is_a_problem(home: Path, mode: int, fixe
         (home / "db.pem").chmod(mode)
         entry = ExistingServer.model_validate({"host": "127.0.0.1", "port": sshd.port, "keyFile": "db.pem"})
         login, session = Dialer(name="db-1", root=home, sessions=sessions, seconds=20).enter(entry, None)
-        server = tried_with_openssh(examine("db-1", login, session, "echo end yes"), home, is_new=True)
+        server = tried_with_openssh(examine("db-1", login, session, "echo end=yes"), home, is_new=True)
     assert [
         finding.fix for finding in server.findings if not finding.is_warning and "db.pem" in finding.problem
     ] == fixes

@@ -5,10 +5,11 @@ from typing import Any
 
 import pytest
 
-from components.preflight import Finding, Survey, survey, survey_existing, survey_ordered
+from components.preflight import Survey, survey, survey_existing, survey_ordered
 from components.preflight.contact import Contact, Dialer
 from galera_swarm.cli.operations.doctor.examination import document, screen
 from galera_swarm.settings.model.existing import ExistingServer
+from providers.server_checks import Finding
 from providers.ssh import Login
 from tests.unit.components.existing.fake_servers import FakeServer, FakeServers, listed, with_docker
 from tests.unit.settings.config import sound, spoil
@@ -213,9 +214,9 @@ def test_one_machine_under_two_addresses_is_one_message(servers: FakeServers) ->
 @pytest.mark.parametrize(
     ("answer", "words"),
     [
-        ("blocked db-2 7946\nblocked db-2 2377\nno-echo db-2", "db-2 at 10.0.0.2 on TCP 2377 and 7946"),
-        ("blocked db-2 2377", "between the servers in ufw on db-2"),
-        ("too-large db-3", "packets of 1450 bytes do not reach db-3"),
+        ("blocked=db-2 7946\nblocked=db-2 2377\nno-echo=db-2", "db-2 at 10.0.0.2 on TCP 2377 and 7946"),
+        ("blocked=db-2 2377", "between the servers in ufw on db-2"),
+        ("too-large=db-3", "packets of 1450 bytes do not reach db-3"),
     ],
 )
 def test_what_does_not_get_through(servers: FakeServers, answer: str, words: str) -> None:

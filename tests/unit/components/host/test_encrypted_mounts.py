@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from components.preflight.facts import Facts
 from providers.existing.mounts import AWAITED_MOUNTS, ENCRYPTED_MOUNTS, MOUNT_MARK
+from providers.server_checks import Facts
 from tests.unit.components.host.bash import run_functions
 
 #: The file `mounts` has a line for each mount point, with the types of the devices below it.
@@ -26,14 +26,14 @@ def reported(room: Path, mounts: list[str], disk: str = "none") -> dict[str, lis
     values = {"disk_plan": disk, "data_root": "link", "mounts_file": "listed", "mount_mark": MOUNT_MARK}
     done = run_functions(
         room,
-        files=["facts"],
+        files=["survey", "facts"],
         values=values | {"mounts_drop_in": "drop-in", "awaited_mounts": awaited},
         overrides="runs_systemd() { :; }; set +e +o pipefail",
         fakes=FAKES,
         call="tell_mounts link/volumes",
     )
     facts = Facts.parse(done.stdout.replace(str(room), "ROOM"))
-    return {key: list(paths) for key, paths in facts.reported.items()}
+    return {key: list(paths) for key, paths in facts.reported.items() if key}
 
 
 @pytest.mark.parametrize(
@@ -65,8 +65,8 @@ def test_a_line_of_fstab_that_is_not_mounted(
     ("below", "files", "found"),
     [
         pytest.param("crypt", f"drop-in srv/{MOUNT_MARK}", "", id="unlocked"),
-        pytest.param("", "drop-in", "unguarded-mount awaited-mount", id="locked"),
-        pytest.param("disk", "drop-in", "unguarded-mount awaited-mount", id="an empty directory is bound"),
+        pytest.param("", "drop-in", "unguarded-mount awaited", id="locked"),
+        pytest.param("disk", "drop-in", "unguarded-mount awaited", id="an empty directory is bound"),
         pytest.param("crypt", "drop-in docker-runs", "unguarded-mount", id="in use without its mark"),
         pytest.param("crypt", f"srv/{MOUNT_MARK}", "unguarded-mount", id="without the drop-in"),
     ],
