@@ -10,6 +10,7 @@ import functools
 import io
 import re
 import tokenize
+from collections.abc import Iterator
 
 
 class ScriptError(ValueError):
@@ -66,7 +67,7 @@ def _perl(text: str) -> str:
 def without_docstrings(source: str) -> str:
     """Return formatted Python source with its docstrings emptied. Line numbers stay, for tracebacks."""
     lines = source.split("\n")
-    for node in ast.walk(ast.parse(source)):
+    for node in _statements(ast.parse(source)):
         if isinstance(
             node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef
         ) and ast.get_docstring(node):
@@ -76,6 +77,14 @@ def without_docstrings(source: str) -> str:
 
 
 _INDENT = re.compile(r"\A(    )+")
+
+
+def _statements(node: ast.AST) -> Iterator[ast.AST]:
+    """Like `ast.walk`, but without expressions, which are most of the nodes and hold no docstring."""
+    yield node
+    for block in ("body", "orelse", "finalbody", "handlers", "cases"):
+        for child in getattr(node, block, ()):
+            yield from _statements(child)
 
 
 def _python(text: str) -> str:
