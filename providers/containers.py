@@ -5,6 +5,8 @@ import shlex
 SERVICE_LABEL = "com.docker.swarm.service.name"
 #: Exit status of a script that starts with `require_container` when the service has no running container.
 NOT_RUNNING = 3
+#: The distance from the clients' port to a member's own in a single-writer stack.
+OWN_PORT_OFFSET = 10000
 
 
 def list_containers(service: str, *, stopped: bool = False) -> str:

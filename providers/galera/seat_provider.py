@@ -17,7 +17,7 @@ from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.galera.errors import GaleraError
 from providers.galera.member_view import SqlView, expected_size, sql_view
-from providers.galera.sql import member_port, sql
+from providers.galera.sql import current_port, sql
 from providers.patience import DATA_SECONDS, NotYet, Patience
 from providers.ssh import CommandFailedError, Session, SshError, SshInputs, Target, connect
 from providers.stateless import StatelessProvider, gone, whole, without_provider
@@ -205,7 +205,7 @@ def _any_survivor(props: Mapping[str, Any]) -> SqlView | None:
         try:
             with (
                 connect(Target.from_inputs(ssh), deadline_seconds=MEMBER_SECONDS) as server,
-                sql(server, member_port(server, whole(props, "port")), str(props["password"])) as connection,
+                sql(server, current_port(server, whole(props, "port")), str(props["password"])) as connection,
             ):
                 view = sql_view(connection)
         except SshError, GaleraError:

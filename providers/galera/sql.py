@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, cast
 
+from providers.containers import OWN_PORT_OFFSET
 from providers.galera.errors import GaleraError
 from providers.galera.tls_files import verified_by
 from providers.patience import ANSWER_SECONDS, Patience
@@ -31,8 +32,6 @@ _RELAY = (
     'exec docker exec -i "$(docker ps -q --filter publish={port} | head -n 1)"'
     " socat - UNIX-CONNECT:/run/mysqld/mysqld.sock"
 )
-#: As `OWN_PORT_OFFSET` in settings/model, which providers may not import.
-_PORT_OFFSET = 10000
 #: Lists the ports of the swarm's containers, as in `0.0.0.0:13306->3306/tcp`.
 _PUBLISHED = "docker ps --filter label=com.docker.swarm.service.name --format '{{.Ports}}'"
 #: MariaDB's error for a wrong user or password.
@@ -101,7 +100,7 @@ def sql(
             connection._force_close()  # type: ignore[attr-defined]
 
 
-def member_port(server: Session, port: int) -> int:
+def current_port(server: Session, port: int) -> int:
     """Return the port that the member which has or had `port` publishes on this server now.
 
     A change of `database.writers` moves it. Some resources run before that restart, and a refresh or a
@@ -109,7 +108,7 @@ def member_port(server: Session, port: int) -> int:
     """
     listed = server.run(_PUBLISHED, timeout_seconds=SQL_SECONDS).stdout
     targets = {int(published): target for published, target in re.findall(r":(\d+)->(\d+)/tcp", listed)}
-    for candidate in (port, port + _PORT_OFFSET, port - _PORT_OFFSET):
+    for candidate in (port, port + OWN_PORT_OFFSET, port - OWN_PORT_OFFSET):
         if targets.get(candidate) == "3306":
             return candidate
     if port in targets:
@@ -178,7 +177,7 @@ def any_member(props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterato
                 connect(target, deadline_seconds=MEMBER_PATIENCE_SECONDS) as server,
                 sql(
                     server,
-                    port := member_port(server, whole(props, "port")),
+                    port := current_port(server, whole(props, "port")),
                     _accepted_password(server, port, password) if or_its_own else password,
                     writes=True,
                 ) as connection,

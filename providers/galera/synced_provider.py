@@ -11,7 +11,7 @@ from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 from providers.arguments import all_but, inputs_of, props_of
 from providers.galera.errors import GaleraError
 from providers.galera.member_view import SqlView, sql_view
-from providers.galera.sql import member_port, sql
+from providers.galera.sql import current_port, sql
 from providers.galera.synced_wait import SyncedWait
 from providers.patience import DATA_SECONDS
 from providers.ssh import SshError, SshInputs, Target, connect
@@ -85,7 +85,7 @@ class SyncedMemberProvider(StatelessProvider):
                 connect(
                     Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_PATIENCE_SECONDS
                 ) as server,
-                sql(server, member_port(server, whole(props, "port")), str(props["password"])) as connection,
+                sql(server, current_port(server, whole(props, "port")), str(props["password"])) as connection,
             ):
                 seen = _outputs(sql_view(connection))
         except SshError, GaleraError:

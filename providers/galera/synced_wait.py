@@ -22,7 +22,7 @@ from providers.galera.member_view import (
     sql_view,
 )
 from providers.galera.rolled_member import RolledMember
-from providers.galera.sql import NoSqlError, SqlDeniedError, member_port, sql
+from providers.galera.sql import NoSqlError, SqlDeniedError, current_port, sql
 from providers.galera.work import recent_work
 from providers.patience import NotYet, Patience, size_text
 from providers.ssh import Session, SshError, Target, connect
@@ -133,7 +133,7 @@ class SyncedWait:
     def _over_sql(self, server: Session) -> SqlView:
         port = whole(self._props, "port")
         if self._props.get("if_there") or not self._is_current:  # the member may not have this port yet
-            port = member_port(server, port)
+            port = current_port(server, port)
         with sql(server, port, str(self._props["password"])) as connection:
             return sql_view(connection)
 

@@ -6,8 +6,7 @@ from typing import TYPE_CHECKING
 
 from galera_swarm.cli.client.outputs import Outputs, member_port
 from providers.galera.errors import GaleraError
-from providers.galera.sql import member_port as published_port
-from providers.galera.sql import rows, sql
+from providers.galera.sql import current_port, rows, sql
 from providers.ssh import Session
 
 if TYPE_CHECKING:
@@ -32,7 +31,7 @@ def member_sql(
     (stored,) = (
         member_port(entry) for entry in outputs["database"]["endpoints"] if entry["member"] == member
     )
-    port = published_port(server, stored)
+    port = current_port(server, stored)
     with sql(server, port, password, for_scripts=for_scripts, writes=writes) as connection:
         ((reached,),) = rows(connection, "SELECT @@wsrep_node_name")
         if reached != member:

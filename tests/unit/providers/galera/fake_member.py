@@ -78,7 +78,7 @@ class FakeMember:
             "local_swarm": lambda _server: LocalSwarm(state="active"),
             "task_view": lambda _manager, _service, _node_id: self._now(self.tasks),
             "spec_digest": lambda _manager, _service: self.spec,
-            "member_port": lambda _server, _port: self.port,
+            "current_port": lambda _server, _port: self.port,
             "sql": self._sql,
             "sql_view": lambda _connection: self._now(self.sql),
             "expected_size": lambda _manager, _cluster, absent: self.services - len(absent),

@@ -11,7 +11,6 @@ from pymysql._auth import scramble_native_password
 from pymysql.constants import CLIENT
 
 from galera_swarm.services.agent_common.quoting import identifier
-from galera_swarm.settings.model import OWN_PORT_OFFSET
 from providers.galera import GaleraError, sql
 from providers.galera.sql import NoSqlError, SqlBusyError, SqlDeniedError, any_member, execute
 from providers.ssh import Completed, ConnectionLostError, Session, Target, UnreachableError
@@ -241,7 +240,7 @@ def member_accepting(accepted: str, secret: Completed, monkeypatch: pytest.Monke
         yield password
 
     monkeypatch.setattr(sql, "connect", lambda _target, deadline_seconds: nullcontext(member))
-    monkeypatch.setattr(sql, "member_port", lambda _server, port: port)
+    monkeypatch.setattr(sql, "current_port", lambda _server, port: port)
     monkeypatch.setattr(sql, "sql", connection)
     monkeypatch.setattr(sql, "values", lambda _connection, _statement: {"wsrep_ready": "ON"})
     return member
@@ -291,19 +290,19 @@ def listing(ports: str) -> FakeMember:
     [
         ("0.0.0.0:3306->3306/tcp\n", 3306, 3306),
         ("0.0.0.0:3306->3306/tcp\n", 13306, 3306),
-        (f"{BALANCER}0.0.0.0:13306->3306/tcp\n", 3306, 3306 + OWN_PORT_OFFSET),
+        (f"{BALANCER}0.0.0.0:13306->3306/tcp\n", 3306, 13306),
         (f"{BALANCER}0.0.0.0:13307->3306/tcp\n0.0.0.0:13306->3306/tcp\n", 13306, 13306),
         (BALANCER, 13306, 13306),
         ("", 3306, 3306),
     ],
 )
 def test_a_member_is_found_before_and_after_its_port_has_moved(ports: str, given: int, expected: int) -> None:
-    assert sql.member_port(listing(ports), given) == expected
+    assert sql.current_port(listing(ports), given) == expected
 
 
 def test_a_load_balancer_is_not_taken_for_a_member() -> None:
     with pytest.raises(NoSqlError, match="no member runs there"):
-        sql.member_port(listing(BALANCER), 3306)
+        sql.current_port(listing(BALANCER), 3306)
 
 
 @pytest.mark.parametrize(("name", "quoted"), [("app", "`app`"), ("a`b", "`a``b`"), ("", "``")])
