@@ -91,7 +91,8 @@ def _commands(stage: Stage, project: Path) -> None:
         compare(partial(_floor_of_preview, project), 1.35, "preview")
     with stage.attempt(), _replayed(project, plan_repairs) as repair_check:
         floor = partial(_floor_of_preview, project, beside=repair_check)
-        compare(floor, 1.35, "preview", floor_name="its floor and the repair check's queries")
+        for command in ("preview", "up"):
+            compare(floor, 1.25, command, floor_name="Pulumi's floor and the repair check's queries")
     with stage.attempt(), _replayed(project, _ask_status) as at_once:
         compare(at_once, 1.3, "status")
     with stage.attempt():

@@ -192,7 +192,11 @@ ALONE = (
     Step("busy", "busy servers beside 0.5.0, and how long a load balancer's port is closed", busy),
     # The production profile. Steps with the same function share its one run.
     Step("deploy", "production: first up and down beside 0.6.0", deployed),
-    Step("commands", "production: status and preview beside their floors; sql, ssh and logs", deployed),
+    Step(
+        "commands",
+        "production: status, preview, unchanged up, sql, ssh and logs beside floors",
+        deployed,
+    ),
     Step("failures", "production: the writer killed and all killed, beside 0.4.0", deployed),
     Step("gcache", "production: the same failures beside a gcache of 256 MB", deployed),
     Step("sst", "production: an SST beside a plain mariadb-backup stream", more_rows),
