@@ -477,7 +477,7 @@ MODULES = (
     Module("readme_elsewhere", 40, 39, "README.md tests/e2e/fresh_machine.py", alone=True),
     Module(
         "install",
-        7,
+        12,
         13,
         "launcher/ workstation/bootstrap.py workstation/install/ hatch_build.py pyproject.toml"
         " docs/tutorial/quick",

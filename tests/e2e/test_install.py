@@ -1,5 +1,6 @@
 """The package as users install it: built from a used checkout, by pip, into an environment of its own."""
 
+import json
 import os
 import re
 import shlex
@@ -13,8 +14,8 @@ import pytest
 
 from galera_swarm.launcher import pin
 from galera_swarm.launcher.carried import MODULES, own_files
-from tests.e2e.cloud import answers, docker
-from tests.e2e.stack import ROOT
+from tests.e2e.cloud import answers, docker, sandbox, sandbox_up
+from tests.e2e.stack import ROOT, Stack, dev_config
 from tests.unit.launcher.repository import tree
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
@@ -30,6 +31,20 @@ LOCAL = (
     "galera_swarm/token",
 )
 SECRET = "hush-hush"
+GIT = ("git", "-c", "user.name=a", "-c", "user.email=a@b")
+#: A user's Pulumi program, beside modules with names that ours once had.
+OWN_FILES = {
+    "Pulumi.yaml": "name: shop\nruntime: {name: python, options: {virtualenv: venv}}\n",
+    "settings.py": "MINE = 1\n",
+    "tools.py": "MINE = 2\n",
+    "__main__.py": """from pathlib import Path
+import pulumi
+import settings, tools
+from galera_swarm import deploy, load
+deploy(load(pulumi.get_stack(), root=Path.cwd()))
+pulumi.export("mine", settings.MINE + tools.MINE)
+""",
+}
 NEXT = "next-section"
 REPEAT = """repeat() {
     local end=$((SECONDS + 600))
@@ -37,27 +52,34 @@ REPEAT = """repeat() {
 }"""
 
 
-def run(*command: str | Path, cwd: Path) -> str:
-    environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
+def run(*command: str | Path, cwd: Path, **variables: str) -> str:
+    environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"} | variables
     done = subprocess.run(command, cwd=cwd, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
 
 @pytest.fixture(scope="module")
-def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    place = tmp_path_factory.mktemp("build")
+def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return a repository with this checkout's files, and with the local files of a used checkout."""
+    place = tmp_path_factory.mktemp("clone")
     for path in own_files(ROOT):
-        (place / "clone" / path).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / path, place / "clone" / path)
-    run("git", "init", "--quiet", cwd=place / "clone")
-    run("git", "add", "--all", cwd=place / "clone")
+        (place / path).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / path, place / path)
+    for words in (["init", "-q"], ["add", "--all"], ["commit", "-qm", "a"]):
+        run(*GIT, *words, cwd=place)
     for path in LOCAL:
-        (place / "clone" / path).parent.mkdir(parents=True, exist_ok=True)
-        (place / "clone" / path).write_text(SECRET)
-    with (place / "clone" / "Pulumi.dev.yaml").open("a") as dev:
+        (place / path).parent.mkdir(parents=True, exist_ok=True)
+        (place / path).write_text(SECRET)
+    with (place / "Pulumi.dev.yaml").open("a") as dev:
         dev.write(f"  galera-swarm:database:\n    rootPassword: {SECRET}\n")
-    run(sys.executable, "-m", "pip", "wheel", "--no-deps", "--wheel-dir", ".", "./clone", cwd=place)
+    return place
+
+
+@pytest.fixture(scope="module")
+def wheel(clone: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    place = tmp_path_factory.mktemp("build")
+    run(sys.executable, "-m", "pip", "wheel", "--no-deps", "--wheel-dir", ".", clone, cwd=place)
     (found,) = place.glob("*.whl")
     return found
 
@@ -92,9 +114,8 @@ def test_a_colleague_gets_the_pinned_version_from_the_project_alone(command: Pat
     """First with pip and plain `pulumi` and none of our tools, then by our setup."""
     run(command, "new", "db", cwd=tmp_path)
     assert len(tree(tmp_path / "db")) <= 12
-    git = ("git", "-c", "user.name=a", "-c", "user.email=a@b")
     for words in (["init", "-q"], ["add", "--all"], ["commit", "-qm", "a"], ["clone", "-q", ".", "../my db"]):
-        run(*git, *words, cwd=tmp_path / "db")
+        run(*GIT, *words, cwd=tmp_path / "db")
     project = tmp_path / "my db"
     (project / "Pulumi.dev.yaml").write_text("config:\n  galera-swarm:servers:\n    count: 0\n")
     run(sys.executable, "-m", "venv", project / ".venv", cwd=project)
@@ -137,21 +158,67 @@ def test_the_first_command_in_a_narrow_terminal_installs_what_it_needs(command: 
     assert "stack dev is valid" in shown
 
 
-def test_a_program_with_modules_of_its_own_imports_the_package_and_mypy_checks_it(
-    wheel: Path, tmp_path: Path
-) -> None:
-    run(sys.executable, "-m", "venv", "venv", cwd=tmp_path)
-    run("venv/bin/pip", "install", "--no-compile", f"{wheel}[pieces]", cwd=tmp_path)
-    for name in ("settings", "tools"):
-        (tmp_path / f"{name}.py").write_text("MINE = 1\n")
-    imports = "import settings, tools\nfrom galera_swarm import deploy, load\n"
-    code = f"{imports}print(settings.MINE + tools.MINE, deploy.__name__, load.__name__)"
-    assert run("venv/bin/python", "-c", code, cwd=tmp_path) == "2 deploy load\n"
-    (tmp_path / "shop.py").write_text(f"{imports}deploy(settings.MINE)\n")
+@pytest.fixture(scope="module", params=["wheel", "git"])
+def own_program(
+    request: pytest.FixtureRequest, clone: Path, tmp_path_factory: pytest.TempPathFactory
+) -> Path:
+    """Return a user's Pulumi program that has installed the package from the wheel, or from a git URL."""
+    place = tmp_path_factory.mktemp("own")
+    url = request.getfixturevalue("wheel").as_uri() if request.param == "wheel" else f"git+{clone.as_uri()}"
+    run(sys.executable, "-m", "venv", "venv", cwd=place)
+    run("venv/bin/pip", "install", "--no-compile", f"galera-swarm[pieces] @ {url}", cwd=place)
+    for name, text in OWN_FILES.items():
+        (place / name).write_text(text)
+    return place
+
+
+def in_own_program(program: Path, *words: str) -> str:
+    """Run the program's own `galera-swarm`, with a backend and a passphrase of the user's."""
+    passphrase = program / "passphrase"
+    passphrase.write_text("test")
+    return run(
+        "venv/bin/galera-swarm",
+        *words,
+        "--stack=own",
+        cwd=program,
+        GALERA_SWARM_BACKEND="login",
+        PULUMI_BACKEND_URL=f"file://{program}?metadata=skip",
+        PULUMI_CONFIG_PASSPHRASE_FILE=str(passphrase),
+    )
+
+
+def configure(program: Path, server: dict[str, object]) -> None:
+    dev = dev_config()
+    config = {"host": dev["host"], "database": dev["database"], "backup": {"enabled": False}}
+    Stack("own", program / "Pulumi.own.yaml", config).set("servers.existing", [server | {"name": "db-1"}])
+
+
+def test_mypy_checks_the_calls_of_a_program_with_modules_of_its_own(own_program: Path) -> None:
+    (own_program / "shop.py").write_text(f"{OWN_FILES['__main__.py']}deploy(settings.MINE)\n")
     mypy = [sys.executable, "-m", "mypy", "--strict", "--python-executable=venv/bin/python", "shop.py"]
-    found = subprocess.run(mypy, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
+    found = subprocess.run(mypy, cwd=own_program, capture_output=True, text=True, check=False).stdout
     assert 'Argument 1 to "deploy" has incompatible type "int"; expected "Settings"' in found
     assert "Found 1 error" in found
+
+
+@pytest.mark.long
+@pytest.mark.timeout(1200)
+def test_up_runs_beside_a_users_modules(own_program: Path) -> None:
+    """On an existing server, so that the program needs no sandbox of its own."""
+    key = own_program / "key"
+    run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key, cwd=own_program)
+    with sandbox_up():
+        added = sandbox("plain", "add", "own-program", f"--key={key}.pub", "--user=deploy", "--reinstall")
+        assert added.returncode == 0, added.stderr
+        try:
+            configure(own_program, json.loads(added.stdout) | {"keyFile": str(key)})
+            in_own_program(own_program, "up", "--yes")
+            assert json.loads(in_own_program(own_program, "output", "--json"))["mine"] == 3
+            assert "demo" in in_own_program(own_program, "sql", "-e", "SHOW DATABASES").split()
+            assert "would change nothing" in in_own_program(own_program, "preview")
+            in_own_program(own_program, "down", "--yes", "--delete-data")
+        finally:
+            sandbox("plain", "remove", "own-program")
 
 
 def quickstart() -> dict[str, str]:
