@@ -280,7 +280,7 @@ lint: venv ## check style, types, import layers, shell scripts and Dockerfiles
 
 .PHONY: docs
 docs: venv ## regenerate the references and build the manual into site/
-	@page=docs/reference/configuration.md; { sed '/^<!-- Below/q' $$page; echo; $(VENV)/python -m galera_swarm.settings reference; } >$$page.new && mv $$page.new $$page
+	@page=docs/reference/configuration.md; { sed '/^<!-- Below/q' $$page; echo; $(VENV)/python -m galera_swarm.settings.reference; } >$$page.new && mv $$page.new $$page
 	@$(VENV)/python -m galera_swarm.cli.commands.reference >docs/reference/commands.md
 	@$(VENV)/mkdocs build && echo "built site/; to read and search it: $(VENV)/mkdocs serve"
 

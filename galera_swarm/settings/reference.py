@@ -72,3 +72,7 @@ def _default(key: schema.Key) -> str:
     if schema.is_section(key.annotation):
         return ""
     return f"`{json.dumps(value, ensure_ascii=False, default=list)}`"
+
+
+if __name__ == "__main__":
+    print(markdown(), end="")

@@ -58,7 +58,7 @@ def checked(
     try:
         deployed = running.resources_of_state(json.load(state)) if state else None
     except json.JSONDecodeError as error:
-        print(f"--running is not a Pulumi state export: {error}", file=sys.stderr)
+        print(f"the stack's state is not a Pulumi state export: {error}", file=sys.stderr)
         return None
     if recorded_servers and isinstance(servers := raw.get("servers") or {}, dict):
         entries = [existing.entry_of(*record) for record in existing.records(deployed or ()).items()]

@@ -1,14 +1,13 @@
-"""The command line: the check without an engine, and the reference."""
+"""The check without an engine, and the reference."""
 
 import io
 import json
-import sys
 from pathlib import Path
 
 import pytest
 
-from galera_swarm.settings import schema
-from galera_swarm.settings.__main__ import main
+from galera_swarm.settings import reference, schema
+from galera_swarm.settings.validation import checked, validate
 from tests.unit.settings.old_images import STATE
 
 OF_BACKUPS = ("restic/restic:0.19.1", "restic/rest-server:0.14.0", "python:3.13-slim")
@@ -40,7 +39,7 @@ def check(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     def run(text: str | None) -> int:
         if text is not None:
             (tmp_path / "Pulumi.test.yaml").write_text(text)
-        return main(["check", "--stack", "test", "--root", str(tmp_path)])
+        return validate("test", tmp_path, None)
 
     return run
 
@@ -48,21 +47,6 @@ def check(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
 def test_a_valid_file_is_reported_as_valid(check, capsys: pytest.CaptureFixture[str]) -> None:
     assert check(SOUND_FILE) == 0
     assert capsys.readouterr().out == "The configuration of stack test is valid.\n"
-
-
-def test_needs_lists_each_image_and_system_once(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    overrides = "    overrides:\n      db-2:\n        os: UBUNTU_24_64\n"
-    text = SOUND_FILE.replace("datacenter: tor01\n", f"datacenter: tor01\n    os: DEBIAN_13_64\n{overrides}")
-    (tmp_path / "Pulumi.test.yaml").write_text(text)
-    assert main(["needs", "--stack", "test", "--root", str(tmp_path)]) == 0
-    first, *rest = capsys.readouterr().out.splitlines()
-    assert first.startswith("image mariadb:")
-    assert rest == [
-        "image haproxy:3.2",
-        *(f"image {image}" for image in OF_BACKUPS),
-        "os DEBIAN_13_64",
-        "os UBUNTU_24_64",
-    ]
 
 
 def test_problems_are_listed_with_exit_status_1(check, capsys: pytest.CaptureFixture[str]) -> None:
@@ -100,9 +84,8 @@ def test_a_file_that_cannot_be_read_is_reported(
     assert words in capsys.readouterr().err
 
 
-def test_the_reference_has_a_line_for_every_key_with_its_meaning(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["reference"]) == 0
-    lines = capsys.readouterr().out.partition("## Effects")[0].splitlines()
+def test_the_reference_has_a_line_for_every_key_with_its_meaning() -> None:
+    lines = reference.markdown().partition("## Effects")[0].splitlines()
     for key in schema.all_keys():
         name = ".".join(key.path).replace(".[]", "[]")
         if len(key.path) == 1:
@@ -116,18 +99,15 @@ def test_the_reference_has_a_line_for_every_key_with_its_meaning(capsys: pytest.
 
 
 def test_the_images_of_a_stack_that_is_up_stay(
-    check, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    check, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert check(SOUND_FILE) == 0
-    command = ["images", "--stack", "test", "--root", str(tmp_path)]
     for state, images in (
         ({"deployment": {"resources": STATE}}, ("mariadb:10.11", "haproxy:2.6")),
         ({}, ("mariadb:11.8", "haproxy:3.2")),
     ):
-        capsys.readouterr()
-        monkeypatch.setattr(sys, "stdin", io.StringIO(json.dumps(state)))
-        assert main([*command, "--running", "-"]) == 0
-        assert capsys.readouterr().out.splitlines() == [*images, *OF_BACKUPS]
-    monkeypatch.setattr(sys, "stdin", io.StringIO("half a st"))
-    assert main([*command, "--running", "-"]) == 1
+        settings = checked("test", tmp_path, io.StringIO(json.dumps(state)))
+        assert settings is not None
+        assert [*settings.images] == [*images, *OF_BACKUPS]
+    assert validate("test", tmp_path, io.StringIO("half a st")) == 1
     assert "not a Pulumi state export" in capsys.readouterr().err
