@@ -17,7 +17,7 @@ import pulumi
 from components.backup.args import BackupArgs as BackupArgs
 from components.backup.repository import Repository, directory_volume
 from components.galera.ordered import volume_name
-from components.galera.script_bundle import bundle, with_shared_code
+from components.galera.script_bundle import python_bundle
 from components.infrastructure import ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
@@ -144,9 +144,7 @@ class Backup(pulumi.ComponentResource):
         )
 
     def _scripts(self) -> SwarmFile:
-        paths = [*filter(Path.is_file, _SCRIPTS.iterdir()), *_SCRIPTS.glob("backup_agent/*.py")]
-        texts = {path.relative_to(_SCRIPTS).as_posix(): path.read_text("utf-8") for path in paths}
-        content = bundle(with_shared_code(texts), into=_INSIDE, start="agent")
+        content = python_bundle(_SCRIPTS, into=_INSIDE, start="agent")
         return SwarmFile(
             f"{self._name}-scripts",
             SwarmFileArgs(path=f"{_INSIDE}.sh", content=content, mode=0o555),

@@ -9,7 +9,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from shlex import quote
 
-from components.galera.script_comments import without_docstrings
+from components.galera.script_comments import without_comments, without_docstrings
 
 
 class BundleError(ValueError):
@@ -40,22 +40,21 @@ def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
     return "\n".join(lines) + "\n"
 
 
-def with_shared_code(texts: Mapping[str, str]) -> dict[str, str]:
-    """Return an agent's files with those of services/agent_common, the only other part that it imports."""
-    code = Path(__file__).resolve().parents[2]
-    paths = (code / "galera_swarm" / "services" / "agent_common").glob("*.py")
-    return {**texts, **{path.relative_to(code).as_posix(): path.read_text("utf-8") for path in paths}}
+def python_bundle(sources: Path, *, into: str, start: str = "do") -> str:
+    """Bundle an agent's directory with services/agent_common and PyMySQL, so servers need no package index.
 
-
-def python_bundle(sources: Path, *, into: str) -> str:
-    """Bundle an agent's directory, started by its `do`, with PyMySQL, so that servers need no package index.
-
-    The agent's docstrings are left out, because a Docker config holds at most 500 KiB.
+    Docstrings are left out, because a Docker config holds at most 500 KiB.
     """
-    own = [sources / "do", *sources.rglob("*.py"), *sources.rglob("*.sql")]
-    texts = {path.relative_to(sources).as_posix(): path.read_text("utf-8") for path in own}
+    code = Path(__file__).resolve().parents[2]
+    programs = [path for path in sources.iterdir() if path.is_file() and "." not in path.name]
+    own = [*programs, *sources.rglob("*.py"), *sources.rglob("*.sql")]
+    paths = {path.relative_to(sources).as_posix(): path for path in own}
+    for path in (code / "galera_swarm" / "services" / "agent_common").glob("*.py"):
+        paths[path.relative_to(code).as_posix()] = path
+    texts = {name: path.read_text("utf-8") for name, path in paths.items()}
     texts |= {name: without_docstrings(text) for name, text in texts.items() if name.endswith(".py")}
-    return bundle(with_shared_code(texts | pymysql_texts()), into=into, start="do")
+    library = {name: without_comments(name, text) for name, text in pymysql_texts().items()}
+    return bundle(texts | library, into=into, start=start)
 
 
 def pymysql_texts() -> dict[str, str]:

@@ -1,4 +1,4 @@
-"""How every agent logs in to a member, whichever client it uses."""
+"""How every agent logs in to a member."""
 
 from collections.abc import Callable
 from typing import TypeVar
@@ -7,7 +7,7 @@ from typing import TypeVar
 AGENT_USER = "galera_swarm_agent"
 #: This port answers even when clients have used up their connections (services/galera/server/flavor.sh).
 EXTRA_PORT = 3316
-#: In the data of 0.5.0 or earlier, this role marks the privileged accounts of a read-only cluster.
+#: In data that was read-only under 0.5.0 or earlier, this role marks the privileged accounts.
 WRITER_ROLE = "galera_swarm_writer"
 #: Session settings that make our statements independent of the server's defaults.
 SESSION = (

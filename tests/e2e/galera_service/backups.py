@@ -123,6 +123,7 @@ class Agents:
                 # The source of releases up to 0.7.0 imports it by the first path.
                 f"--volume={self.services}/agent_common:/opt/services/agent_common:ro",
                 f"--volume={self.services}/agent_common:/opt/galera_swarm/services/agent_common:ro",
+                f"--volume={Path(pymysql.__file__).parent}:/opt/pymysql:ro",
                 "--env=PYTHONPATH=/opt",
             ),
             *(f"--volume={of.scratch}/secrets:/run/secrets:ro", f"--volume={of.scratch}/store:/store"),
@@ -141,7 +142,7 @@ class Agents:
             docker("rm", "-f", "-v", self.name(n), self.prover(n), check=False)
 
     def until(self, what: str, ask: Callable[[], bool], seconds: float) -> None:
-        """Wait like `eventually`, but poll less often: each starts Python, and restic or the SQL client."""
+        """Wait like `eventually`, but poll less often: each starts Python, and often restic."""
         eventually(what, lambda: ask() or bool(time.sleep(1.5)), seconds)  # type: ignore[func-returns-value]
 
     def answers(self, n: int) -> bool:

@@ -24,7 +24,6 @@ from .relocation import (
     sequences_of,
 )
 from .sql import Client, Rows
-from .system import new_id
 
 _SYSTEM = ("mysql", "sys", "information_schema", "performance_schema")
 _NAMES = """SELECT schema_name, '' FROM information_schema.schemata;
@@ -100,13 +99,12 @@ def names_in(server: Client) -> Rows:
 
 def table_definitions(server: Client, names: Sequence[Name]) -> dict[Name, str]:
     """Return the tables' exact definitions, with the defaults of TIMESTAMP columns in UTC."""
-    session, end = "SET SESSION wsrep_sync_wait = 15, sql_quote_show_create = 1", f"$${new_id()}$$"
+    session = "SET SESSION wsrep_sync_wait = 15, sql_quote_show_create = 1"
 
     def query(statement: str) -> list[str]:
-        return [row[0] for row in server.query(f"DELIMITER {end}\n{statement}\n{end}\n", _SECONDS)]
+        return [row[0] for row in server.query([statement], _SECONDS)]
 
-    statements = "".join(f"SHOW CREATE TABLE {name};\n" for name in names)
-    shown = list(server.stream(f"{session};\n{statements}"))
+    shown = list(server.stream([session, *(f"SHOW CREATE TABLE {name}" for name in names)]))
     return {
         name: exact_labels(exact_defaults(row[1], str(name), query), str(name), query)
         for name, row in zip(names, shown, strict=True)
@@ -193,8 +191,8 @@ class Reader:
         return list(self._request.tables)
 
     def _shown(self, objects: Sequence[tuple[str, Name]]) -> Rows:
-        statements = "".join(f"SHOW CREATE {kind} {name};\n" for kind, name in objects)
-        return list(self._server.stream(f"SET SESSION sql_quote_show_create = 1;\n{statements}"))
+        statements = (f"SHOW CREATE {kind} {name}" for kind, name in objects)
+        return list(self._server.stream(["SET SESSION sql_quote_show_create = 1", *statements]))
 
     def _tables(self, names: Sequence[Name]) -> dict[Name, str]:
         return table_definitions(self._server, names)

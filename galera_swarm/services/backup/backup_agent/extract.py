@@ -23,13 +23,13 @@ from .agent import Agent
 from .catalogue import Part
 from .definitions import Copy, Definition, Reader, Request, Table, names_in, read_request
 from .errors import OMITTED, BackupError
-from .loader import DifferenceError, Loader, script
+from .loader import DifferenceError, Loader, assignments
 from .plan import NEWEST, parse_target, plan
 from .rebuild import rebuild, roll_forward
 from .relocation import Name
 from .repository import SourceRepository
 from .sql import Client, Rows, SqlError
-from .system import log_line
+from .system import log_line, new_id
 
 #: A table in the new database that lists the objects which could not be restored.
 LEFT_OUT = "galera_swarm_left_out"
@@ -206,7 +206,7 @@ def _create_programs(loader: Loader, programs: Sequence[Definition]) -> list[tup
         try:
             loader.create(program)
         except SqlError as exc:
-            reason = re.search(r"ERROR \d+ .*?: (.*)", str(exc))
+            reason = re.search(r"ERROR \d+: (.*)", str(exc))
             if not reason or _TRANSIENT.search(str(exc)):
                 raise
             refused.append((program, reason[1]))
@@ -228,17 +228,25 @@ def _disable_events(agent: Agent, database: str) -> None:
             )
 
 
+def _script(item: Definition) -> str:
+    """Return a script for the `mariadb` client that creates the object in its original database."""
+    # The foreign keys held at that moment. With checks, adding one copies the table and blocks writes.
+    unchecked, end = (
+        "SET NAMES utf8mb4, foreign_key_checks = 0, check_constraint_checks = 0",
+        f"$${new_id()}$$",
+    )
+    session = ";\n".join([f"USE {identifier(item.name.database)}", unchecked, *assignments(item.settings)])
+    return f"{session};\nDELIMITER {end}\n{item.original}\n{end}\nDELIMITER ;\n"
+
+
 def _record(loader: Loader, database: str, left_out: Sequence[tuple[Definition, str]]) -> None:
     statements = [
         f"CREATE OR REPLACE TABLE {LEFT_OUT} (id INT PRIMARY KEY, object TEXT, reason TEXT, "
-        "definition LONGTEXT, script LONGTEXT) ENGINE = InnoDB CHARACTER SET utf8mb4;\n"
+        "definition LONGTEXT, script LONGTEXT) ENGINE = InnoDB CHARACTER SET utf8mb4"
     ]
     for number, (item, reason) in enumerate(left_out, start=1):
         log_line(printable(f"{OMITTED}{item.kind} {item.name}: {reason}"))
-        # The foreign keys held at that moment. With checks, adding one copies the table and blocks writes.
-        unchecked = "SET NAMES utf8mb4, foreign_key_checks = 0, check_constraint_checks = 0"
-        back = f"USE {identifier(item.name.database)};\n{unchecked};\n{script(item.original, item.settings)}"
-        values = ", ".join(map(literal, (f"{item.kind} {item.name}", reason, item.original, back)))
-        statements.append(f"INSERT INTO {LEFT_OUT} VALUES ({number}, {values});\n")
-    loader.run("".join(statements))
+        values = ", ".join(map(literal, (f"{item.kind} {item.name}", reason, item.original, _script(item))))
+        statements.append(f"INSERT INTO {LEFT_OUT} VALUES ({number}, {values})")
+    loader.run(*statements)
     log_line(printable(f"the definitions of what was left out are in {Name(database, LEFT_OUT)}"))

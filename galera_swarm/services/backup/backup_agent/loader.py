@@ -8,7 +8,7 @@ it rounds FLOAT values, and a row that doubles in size as text exceeds max_allow
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from galera_swarm.services.agent_common.exact import in_cluster_zone, row_order
 from galera_swarm.services.agent_common.quoting import identifier, literal
@@ -19,7 +19,6 @@ from .errors import BackupError
 from .relocation import Name
 from .schedule import candidates
 from .sql import Client, Cluster, SqlError
-from .system import new_id
 
 #: Limits of one transaction, and of what is sent before waiting for the other members.
 _ROWS, _BYTES = 500, 128 << 10
@@ -32,7 +31,7 @@ _AS_TEXT = ("date", "time", "datetime", "timestamp", "inet4", "inet6", "uuid")
 #: The rows were valid once, under whatever settings their session had.
 _LOADING = (
     "SET SESSION sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', foreign_key_checks = 0,"
-    " check_constraint_checks = 0;\n"
+    " check_constraint_checks = 0"
 )
 
 
@@ -40,11 +39,9 @@ class DifferenceError(BackupError):
     """The copy differs from the backup."""
 
 
-def script(statement: str, settings: Mapping[str, str]) -> str:
-    """Return a client script that runs a statement with these session settings. It may contain semicolons."""
-    end = f"$${new_id()}$$"
-    session = "".join(f"SET SESSION {name} = {literal(value)};\n" for name, value in settings.items())
-    return f"{session}DELIMITER {end}\n{statement}\n{end}\nDELIMITER ;\n"
+def assignments(settings: Mapping[str, str]) -> list[str]:
+    """Return the statements that give a session these settings."""
+    return [f"SET SESSION {name} = {literal(value)}" for name, value in settings.items()]
 
 
 def _lines(definition: str) -> dict[tuple[str, ...], str]:
@@ -80,14 +77,17 @@ class Column:
         return f"CONCAT('X''', HEX({self.exact}), '''')"
 
 
-def inserts(head: str, rows: Iterable[Sequence[str]], packet: int) -> Iterator[tuple[str, int]]:
-    """Yield statements for rows of literals, each with its number of rows. `packet` is max_allowed_packet."""
+def inserts(head: str, rows: Iterable[Sequence[str]], packet: int) -> Iterator[tuple[list[str], int]]:
+    """Yield each INSERT for rows of literals, after the statements that it needs, and its number of rows.
+
+    `packet` is max_allowed_packet.
+    """
     batch: list[str] = []
     size = 0
     for row in rows:
         length = sum(map(len, row))
         if batch and (len(batch) == _ROWS or size + length > _BYTES):
-            yield f"{head}{','.join(batch)};\n", len(batch)
+            yield [head + ",".join(batch)], len(batch)
             batch, size = [], 0
         if length > packet // 2:
             yield _large_insert(head, row, packet), 1
@@ -95,10 +95,10 @@ def inserts(head: str, rows: Iterable[Sequence[str]], packet: int) -> Iterator[t
             batch.append(f"({','.join(row)})")
             size += length
     if batch:
-        yield f"{head}{','.join(batch)};\n", len(batch)
+        yield [head + ",".join(batch)], len(batch)
 
 
-def _large_insert(head: str, row: Sequence[str], packet: int) -> str:
+def _large_insert(head: str, row: Sequence[str], packet: int) -> list[str]:
     """Sends a large row's values in pieces, so that only each value has to fit into a packet."""
     statements, values, piece = [], [], packet // 4 * 2
     for index, value in enumerate(row):
@@ -109,11 +109,11 @@ def _large_insert(head: str, row: Sequence[str], packet: int) -> str:
             message = f"a value has {size} bytes: raise max_allowed_packet ({packet}) in database.myCnf"
             raise BackupError(message)
         values.append(variable := f"@v{index}")
-        statements.append(f"SET {variable} = X'';\n")
+        statements.append(f"SET {variable} = X''")
         for at in range(2, len(value) - 1, piece):
             digits = value[at : min(at + piece, len(value) - 1)]
-            statements.append(f"SET {variable} = CONCAT({variable}, X'{digits}');\n")
-    return "".join([*statements, f"{head}({','.join(values)});\n"])
+            statements.append(f"SET {variable} = CONCAT({variable}, X'{digits}')")
+    return [*statements, f"{head}({','.join(values)})"]
 
 
 class Loader:
@@ -131,8 +131,7 @@ class Loader:
         if writer is None:
             message = "no member is Synced; `galera-swarm status` shows why"
             raise BackupError(message)
-        options = (*writer.options, "--comments", "--max-allowed-packet=1G")
-        self.writer = replace(writer, options=options)
+        self.writer = writer
         self._others = [member for member in members if member is not writer]
         self.variables = {row[0]: row[1] for row in writer.query("SHOW GLOBAL VARIABLES")}
 
@@ -142,16 +141,16 @@ class Loader:
         is_allowed = self.variables["secure_timestamp"] in ("NO", "SUPER")
         return is_allowed and "system_versioning_insert_history" in self.variables
 
-    def run(self, statements: str) -> None:
-        """Runs statements in the database, and waits until the other members have applied them."""
-        self.writer.query(f"USE {identifier(self._database)};\n{_LOADING}{statements}", None)
+    def run(self, *statements: str) -> None:
+        """Runs single statements in the database, and waits until the other members have applied them."""
+        self.writer.query([f"USE {identifier(self._database)}", _LOADING, *statements], None)
         for member in self._others:
             with suppress(SqlError):
                 member.query("SET SESSION wsrep_sync_wait = 1; SELECT 1", _CATCH_UP_SECONDS)
 
     def create(self, program: Definition) -> None:
         """Creates a view, routine, trigger or event. Raises SqlError with the server's reason."""
-        self.run(script(program.text, program.settings))
+        self.run(*assignments(program.settings), program.text)
 
     def create_table(self, table: Table) -> None:
         """Creates a table. Raises BackupError unless every Synced member then has the same definition."""
@@ -182,26 +181,26 @@ class Loader:
         has_history = bool(period) and self.takes_history
         columns += period if has_history else []
         every = " FOR SYSTEM_TIME ALL" if has_history else ""
-        before = "SET SESSION system_versioning_insert_history = 1;\n" if has_history else ""
+        before = ["SET SESSION system_versioning_insert_history = 1"] if has_history else []
         names = ",".join(identifier(column.name) for column in columns)
         # Generated columns may depend on the zone. One with daylight saving time would confuse two hours.
         is_fixed = generated and self.variables["time_zone"][0] in "+-"
-        zone = f"SET SESSION time_zone = {literal(self.variables['time_zone'])};\n" if is_fixed else ""
+        zone = assignments({"time_zone": self.variables["time_zone"]}) if is_fixed else []
         before += zone
         values = ", ".join(column.as_literal for column in columns) or "''"
         select = f"SELECT {values} FROM {table.name}{every}{row_order(column.name for column in columns)}"
-        rows = source.stream(f"{zone}SET SESSION net_write_timeout = {_LONG_SECONDS}; {select}")
+        rows = source.stream([*zone, f"SET SESSION net_write_timeout = {_LONG_SECONDS}", select])
         head = f"INSERT INTO {identifier(table.name.name)} ({names}) VALUES "
         pending, done = list[str](), 0
-        for statement, count in inserts(head, rows, int(self.variables["max_allowed_packet"])):
-            pending.append(statement)
+        for statements, count in inserts(head, rows, int(self.variables["max_allowed_packet"])):
+            pending += statements
             done += count
-            if len(pending) == _ROUND_STATEMENTS or sum(map(len, pending)) > _ROUND_BYTES:
-                self.run("".join([before, *pending]))
+            if len(pending) >= _ROUND_STATEMENTS or sum(map(len, pending)) > _ROUND_BYTES:
+                self.run(*before, *pending)
                 pending = []
                 progress(done)
         if pending:
-            self.run("".join([before, *pending]))
+            self.run(*before, *pending)
         outcome = f"{done} rows restored and verified"
         if table.is_versioned:
             outcome += ", with history" if has_history else ", WITHOUT history, which cannot be inserted"

@@ -1,8 +1,8 @@
 """Lets an agent reach a member whose certificate is genuine, but has expired or is not valid yet.
 
-Applications that do not verify keep writing then, so backups have to continue. MariaDB's clients cannot
-ignore only the dates, not even with a pinned fingerprint. So they connect to a relay on the container's
-loopback address, which adds the TLS and verifies the issuer and the name on each connection.
+Applications that do not verify keep writing then, so backups have to continue. mariadb-backup and
+mariadb-binlog cannot ignore only the dates, not even with a pinned fingerprint. So they connect to a relay on
+the container's loopback address, which adds the TLS and verifies the issuer and the name on each connection.
 """
 
 import functools
@@ -14,7 +14,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 #: OpenSSL's X509_V_FLAG_NO_CHECK_TIME.
-_NO_CHECK_TIME = 0x200000
+NO_CHECK_TIME = 0x200000
 #: The capability CLIENT_SSL in the second byte of a login. A request for TLS is a login's first bytes.
 _CLIENT_SSL, _REQUEST_BYTES = 0x08, 32
 #: The first bytes of the packets that end a login.
@@ -24,14 +24,10 @@ _LOGIN_SECONDS = 30
 
 
 class OutdatedTls:
-    """The relay to one member. login: an option file without TLS.
-
-    is_needed: a client has refused the member's certificate, and the relay has not failed since.
-    """
+    """The relay to one member. login: an option file without TLS."""
 
     def __init__(self, host: str, port: int, authority: Path, login: Path) -> None:
-        self._address, self._authority, self._login = (host, port), authority, login
-        self.is_needed = False
+        self._address, self.authority, self._login = (host, port), authority, login
 
     @functools.cached_property
     def options(self) -> list[str]:
@@ -59,7 +55,6 @@ class OutdatedTls:
                 _send(plain, 1, bytes(login[:_REQUEST_BYTES]))
                 member = links.enter_context(self._verified(plain))
             except OSError as exc:
-                self.is_needed = False
                 _send(client, number, _UNKNOWN_ERROR + f"no verified connection: {exc}".encode())
                 return
             _send(member, 2, bytes(login))
@@ -67,8 +62,8 @@ class OutdatedTls:
 
     def _verified(self, link: socket.socket) -> ssl.SSLSocket:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        context.load_verify_locations(self._authority)
-        context.verify_flags |= _NO_CHECK_TIME
+        context.load_verify_locations(self.authority)
+        context.verify_flags |= NO_CHECK_TIME
         return context.wrap_socket(link, server_hostname=self._address[0])
 
 

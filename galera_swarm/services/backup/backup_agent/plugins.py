@@ -28,14 +28,14 @@ def authentication(server: Client) -> Iterator[None]:
     repeatable.
     """
     added = server.query(_AVAILABLE + "plugin_type = 'AUTHENTICATION'", None)
-    server.query("".join(f"INSTALL SONAME '{library}';\n" for _, library in added), None, force=True)
+    server.query([f"INSTALL SONAME '{library}'" for _, library in added], None, force=True)
     yield
     accounts = server.query(
         "SELECT DISTINCT JSON_EXTRACT(priv, '$.plugin', '$.auth_or[*].plugin') FROM mysql.global_priv", None
     )
     used = set(re.findall(r"\w+", str(accounts).lower()))
     unused = {library for _, library in added} - {library for name, library in added if name.lower() in used}
-    server.query("".join(f"UNINSTALL SONAME '{library}';\n" for library in unused), None, force=True)
+    server.query([f"UNINSTALL SONAME '{library}'" for library in unused], None, force=True)
 
 
 def install_missing(server: Client, error: str) -> str:

@@ -24,8 +24,9 @@ from galera_swarm.services.agent_common.waiting import wait_for
 from .agent import Agent
 from .config import Config
 from .errors import BackupError
+from .server import client_of
 from .space import SPARE_BYTES
-from .sql import Client, SqlError
+from .sql import SqlError
 from .system import bytes_read, is_locked, locked, log_line, new_id, note, remove, remove_if_empty, text_of
 from .throttle import Throttle
 
@@ -191,15 +192,14 @@ def _work_done(config: Config, test: Path, worker: int) -> dict[str, float]:
     done = dict[str, float]()
     for pid in (int(path.name) for path in Path("/proc").glob("[0-9]*")):
         with suppress(OSError):
-            name, _, fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")
-            if os.getpgid(pid) == worker and not name.endswith(b"(mariadb"):  # the client only polls or waits
+            fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2]
+            if os.getpgid(pid) == worker:
                 done[f"CPU minutes of {pid}"] = sum(map(int, fields.split()[11:13])) / 6000
                 done[f"MiB read by {pid}"] = 0 if pid == worker else bytes_read(pid) / 2**20
     with suppress(OSError):
         done["write times"] = sum(int(path.stat().st_mtime) for path in test.glob("data/**/*"))
-    with suppress(SqlError, OSError):  # /proc hides the reads of the server, which has another user
-        server = Client("the restored server", [f"--defaults-file={config.run_dir}/restored.cnf"])
-        done |= {counter: float(value) for counter, value in server.query(_PAGES)}
+    with suppress(SqlError):  # /proc hides the reads of the server, which has another user
+        done |= {counter: float(value) for counter, value in client_of(config).query(_PAGES)}
     return done
 
 

@@ -31,7 +31,7 @@ from .system import log_line, remove
 
 #: Space to leave free: the volume belongs to a live member, which a full disk would stop.
 _FREE_BYTES = 256 << 20
-#: Columns of SHOW SLAVE STATUS, which the client prints without their names.
+#: Columns of SHOW SLAVE STATUS.
 _RELAY_FILE, _SQL_RUNNING, _ERROR = 7, 11, 19
 _OPTIONS = {
     # The thread writes this table itself, so rows of it in the log would collide.

@@ -34,6 +34,12 @@ def members_options(config: Config) -> list[str]:
     return printed.split("\n")
 
 
+def client_of(config: Config) -> Client:
+    """Return a client for the server that runs in this container."""
+    socket, password = config.run_dir / "restored" / "socket", config.run_dir / "restored.password"
+    return Client("the server on the restored data", socket, _ACCOUNT, password)
+
+
 class Server:
     """A server that can be started repeatedly, one at a time in a container."""
 
@@ -89,16 +95,13 @@ class Server:
     def running(self, own: Mapping[str, object] | None = None) -> Iterator[Client]:
         """Runs the server for the block. After an error it is killed, since the data is then discarded."""
         password = f"{secrets.token_hex(24)}-aaAA-{secrets.token_urlsafe(12)}"  # passes validation plugins
-        login, accounts = self._config.run_dir / "restored.cnf", self._config.run_dir / "restored.sql"
-        write_private(
-            login, f"[client]\nuser={_ACCOUNT}\npassword={password}\nsocket={self._run}/socket\nskip-ssl\n"
-        )
+        client, accounts = client_of(self._config), self._config.run_dir / "restored.sql"
+        write_private(client.password, password)
         write_private(
             accounts,
             f"SET sql_mode = '';\nDROP USER IF EXISTS {_ACCOUNT}@localhost;\n"
             f"GRANT ALL ON *.* TO {_ACCOUNT}@localhost IDENTIFIED BY '{password}';\n",
         )
-        client = Client("the server on the restored data", [f"--defaults-file={login}"])
         process = self._start({**(own or {}), "init_file": accounts})
         try:
             wait_for(lambda: process.poll() is not None or (self._run / "pid").exists(), float("inf"), 0.05)

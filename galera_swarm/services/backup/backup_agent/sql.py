@@ -1,42 +1,34 @@
-"""Runs the backup agent's SQL through the image's client, which fits its server's plugins and TLS."""
+"""The backup agent's clients of the members, and of a server on restored data."""
 
 import os
-import re
 import socket
-import subprocess
-import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
-from itertools import chain
 from pathlib import Path
+from typing import Any
 
-from galera_swarm.services.agent_common.locks import IS_LOCKED  # isort: skip
-from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT, SESSION, WRITER_ROLE, is_from_server, log_in  # noqa: E501  # fmt: skip  # isort: skip
+import pymysql
+
+from galera_swarm.services.agent_common.locks import IS_LOCKED
+from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT, is_from_server
+from galera_swarm.services.agent_common.masking import without_secrets
+from galera_swarm.services.agent_common.session import open_session
+from galera_swarm.services.agent_common.tokens import tokens
 
 from .config import Config
-from .errors import BackupError, last_errors
-from .outdated_tls import OutdatedTls
+from .errors import BackupError
+from .outdated_tls import NO_CHECK_TIME, OutdatedTls
 from .schedule import Standing
 from .system import as_member, output_of, text_of
 
 Rows = list[list[str]]
+#: A text, which is split at its semicolons; or single statements, which are sent as they are.
+Statements = str | Iterable[str]
 
-_SESSION = (
-    f"{SESSION}, autocommit = 1, max_statement_time = 0, NAMES utf8mb4;\n"
-    # Without dirty reads, a member that is not Synced would refuse the block.
-    "SET SESSION wsrep_dirty_reads = ON;\nDELIMITER //\n"
-    "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;"
-    f" SET ROLE {WRITER_ROLE}; END//\n"
-    "DELIMITER ;\nSET SESSION wsrep_dirty_reads = OFF;\n"
-)
-_BATCH = ("--connect-timeout=3", "--binary-mode", "--skip-reconnect", "-NB")
-#: Without "at line", so no statement has run.
-_TLS_REFUSED = re.compile(r"^ERROR 2026 \(HY000\):.*[Cc]ertificate", re.MULTILINE)
-_ESCAPED = re.compile(r"\\(.)")
-_ESCAPES = {"n": "\n", "t": "\t", "0": "\0"}
+#: The limit for each answer during a login.
+_LOGIN_SECONDS = 3
 #: A locked member counts as a donor (state 2), so that another member is archived and backed up.
 _STANDING = f"""SELECT @@wsrep_node_name, @@timestamp, CONCAT(@@read_only) IN ('0', 'OFF'),
     MAX(IF(variable_name = 'WSREP_GCOMM_UUID', variable_value, '')),
@@ -48,102 +40,117 @@ class SqlError(BackupError):
     """A server did not answer, or refused a statement."""
 
 
-class _RefusedError(SqlError):
-    """The login was refused, so no statement has run."""
+def split(text: str) -> list[str]:
+    """Return the statements in a text without compound statements."""
+    ends = [token.start for token in tokens(text) if token.is_one_of(";")]
+    parts = (text[start + 1 : end] for start, end in zip([-1, *ends], [*ends, len(text)], strict=True))
+    return list(filter(None, map(str.strip, parts)))
 
 
-def read_rows(output: bytes) -> Rows:
-    """Parses the client's batch output, dropping a truncated last line."""
-    return [_values(line) for line in output.decode(errors="replace").split("\n")[:-1]]
+def _results(session: Any, statement: str, deadline: float | None) -> Iterator[Sequence[bytes | None]]:
+    """Yield the rows of all results of a statement as they arrive. Raises MySQLError or TimeoutError."""
 
+    def limit_wait() -> None:
+        left = None if deadline is None else deadline - time.monotonic()
+        if left is not None and left <= 0:
+            raise TimeoutError
+        session._read_timeout = session._write_timeout = left  # PyMySQL has no setter
 
-def _refuses_session(errors: str) -> bool:
-    """Return whether the server has refused the login or `_SESSION`, which an expired password cannot run."""
-    first = re.search(r"^ERROR (\d+)(?: \(\w+\))?(?: at line (\d+))?", errors, re.MULTILINE)
-    return first is not None and is_from_server(int(first[1])) and int(first[2] or 0) <= _SESSION.count("\n")
-
-
-def _as(user: str) -> list[str]:
-    return [f"--user={user}"] if user else []
-
-
-def _values(line: str) -> list[str]:
-    if "\\" not in line:
-        return line.split("\t")
-    return [_ESCAPED.sub(lambda match: _ESCAPES.get(match[1], match[1]), value) for value in line.split("\t")]
+    cursor = session.cursor(pymysql.cursors.SSCursor)
+    try:
+        limit_wait()
+        cursor.execute(statement.encode(errors="surrogateescape"))
+        while (row := cursor.fetchone()) is not None or cursor.nextset():
+            if row is not None:
+                yield row
+                limit_wait()
+    finally:
+        # The finalizers would read an abandoned result to its end, or print a traceback if it is cut off.
+        cursor.connection = None
+        if result := session._result:
+            result.unbuffered_active = False
 
 
 @dataclass(frozen=True)
 class Client:
-    """A client for one server. Each call opens its own session.
+    """A client for one server. Each call opens its own session. Values are text, and NULL is `NULL`.
 
-    user: replaces the user in the options. tls: the relay to use if the server's certificate has expired.
+    password: a file with it in the first line. tls: a member's CA, and the relay to that member.
+    options: for the image's client programs.
     """
 
     name: str
-    options: Sequence[str]
-    user: str = ""
+    address: tuple[str, int] | Path
+    user: str
+    password: Path
     tls: OutdatedTls | None = None
+    options: Sequence[str] = ()
 
-    def query(self, statements: str, seconds: float | None = 10, *, force: bool = False) -> Rows:
-        """Return the rows of all statements. With `force`, errors only leave rows out."""
-        with suppress(*[_RefusedError] * force):
-            attempt = partial(self._query, statements, seconds, force)
-            return log_in(self.user, attempt, lambda exc: isinstance(exc, _RefusedError))
-        return []
-
-    def login(self) -> list[str]:
-        """Return the options for another client program, with a user that the server accepts now."""
-        user = self.user and self.value("SET wsrep_sync_wait = 0; SELECT USER()").partition("@")[0]
-        return [*self._options(), *_as(user)]
-
-    def _options(self) -> Sequence[str]:
-        return self.tls.options if self.tls and self.tls.is_needed else self.options
-
-    def _query(self, statements: str, seconds: float | None, force: bool, user: str) -> Rows:
-        options = self._options()
+    def _open(self, verify_flags: int = NO_CHECK_TIME) -> "pymysql.Connection[Any]":
+        """Opens a session. By default an expired certificate is accepted; outdated_tls.py says why."""
         try:
-            done = subprocess.run(
-                ["mariadb", *options, *_as(user), *_BATCH, *["--force"] * force],
-                input=(_SESSION + statements).encode(errors="surrogateescape"),
-                # The system's CAs verify no member, and loading them nearly doubles the cost of a call.
-                env={**os.environ, "SSL_CERT_FILE": os.devnull},
-                capture_output=True,
-                timeout=seconds,
-                check=False,
+            return open_session(
+                self.address,
+                self.user,
+                self.password.read_bytes().partition(b"\n")[0].decode(),
+                text_of(self.tls.authority) if self.tls else "",
+                _LOGIN_SECONDS,
+                settings=["max_statement_time = 0"],
+                verify_flags=verify_flags,
+                host=None if isinstance(self.address, Path) else self.address[0],
+                use_unicode=False,
+                conv=pymysql.converters.encoders,  # without decoders
             )
-        except subprocess.TimeoutExpired as exc:
-            message = f"{self.name} did not answer within {seconds} s"
-            raise SqlError(message) from exc
-        errors = done.stderr.decode(errors="replace")
-        if self.tls and options == self.options and _TLS_REFUSED.search(errors):
-            self.tls.is_needed = True
-            return self._query(statements, seconds, force, user)
-        is_refused = not done.stdout and _refuses_session(errors)
-        if is_refused or (done.returncode and not force):
-            message = f"{self.name}: {last_errors(errors)}"
-            raise (_RefusedError if is_refused else SqlError)(message)
-        return read_rows(done.stdout)
+        except (pymysql.Error, OSError, RuntimeError) as exc:  # the last: an unknown authentication plugin
+            raise self._error(exc) from exc
+
+    def _error(self, exc: Exception) -> SqlError:
+        has_code = isinstance(exc, pymysql.Error) and len(exc.args) == 2
+        reason = "ERROR {}: {}".format(*exc.args) if has_code else str(exc)
+        return SqlError(f"{self.name}: {without_secrets(reason)}")
+
+    def _rows(
+        self, statements: Statements, seconds: float | None, force: bool, errors: str
+    ) -> Iterator[list[str]]:
+        deadline = None if seconds is None else time.monotonic() + seconds
+        with self._open() as session:
+            for statement in split(statements) if isinstance(statements, str) else statements:
+                try:
+                    for row in _results(session, statement, deadline):
+                        yield ["NULL" if value is None else value.decode(errors=errors) for value in row]
+                except (pymysql.Error, TimeoutError) as exc:
+                    if force and exc.args and is_from_server(exc.args[0]):
+                        continue
+                    if force:
+                        return
+                    if deadline is not None and time.monotonic() >= deadline:
+                        message = f"{self.name} did not answer within {seconds} s"
+                        raise SqlError(message) from exc
+                    raise self._error(exc) from exc
+
+    def query(self, statements: Statements, seconds: float | None = 10, *, force: bool = False) -> Rows:
+        """Return the rows of all statements. seconds: the limit for all of them together.
+
+        Raises SqlError. With `force`, an error or the time limit after the login only leaves rows out.
+        """
+        return list(self._rows(statements, seconds, force, "replace"))
 
     def stream(
-        self, statements: str | Iterable[str], seconds: float | None = None, *, force: bool = False
+        self, statements: Statements, seconds: float | None = None, *, force: bool = False
     ) -> Iterator[list[str]]:
-        """Yields rows byte for byte. An error or the time limit then raises SqlError, unless `force`."""
-        command = ["timeout", "--foreground", "--signal=KILL", str(seconds)] if seconds else []
-        command += ["mariadb", *self.login(), *_BATCH, "--max-allowed-packet=1G"]
-        command += ["--force", "--unbuffered"] if force else ["--quick"]
-        parts = [statements] if isinstance(statements, str) else statements
-        with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as errors:
-            given.writelines(part.encode() for part in chain([_SESSION], parts))
-            given.seek(0)
-            with subprocess.Popen(command, stdin=given, stdout=subprocess.PIPE, stderr=errors) as process:
-                for line in process.stdout or ():
-                    if line.endswith(b"\n"):
-                        yield _values(line[:-1].decode(errors="surrogateescape"))
-            if process.returncode and not force:
-                errors.seek(0)
-                message = f"{self.name}: {last_errors(errors.read().decode(errors='replace'))}"
-                raise SqlError(message)
+        """Yield the rows of `query` as they arrive, and byte for byte."""
+        return self._rows(statements, seconds, force, "surrogateescape")
+
+    def login(self) -> list[str]:
+        """Return the options for a client program, with a user and a route that work now."""
+        try:
+            session, options = self._open(verify_flags=0), self.options
+        except SqlError as exc:
+            if not self.tls or "CERTIFICATE_VERIFY_FAILED" not in str(exc):
+                raise
+            session, options = self._open(), self.tls.options
+        with session:
+            return [*options, f"--user={os.fsdecode(session.user)}"]
 
     def value(self, statements: str, seconds: float = 10) -> str:
         """Return the last value of the last row; empty if there is none."""
@@ -179,6 +186,7 @@ class Cluster:
 
     def __init__(self, config: Config) -> None:
         self._config, self._relayed = config, config.login.with_suffix(".relayed.cnf")
+        self._password = config.secrets_dir / "galera_root_password"
         self._tls: dict[str, OutdatedTls] = {}
         self.own = self._client(config.member_host, config.member)
 
@@ -186,15 +194,16 @@ class Cluster:
         where = (f"--host={host}", f"--port={EXTRA_PORT}", "--protocol=tcp")
         tls = OutdatedTls(host, EXTRA_PORT, self._config.secret("authority"), self._relayed)
         options = (f"--defaults-file={self._config.login}", *where)
-        return Client(name or host, options, AGENT_USER, self._tls.setdefault(host, tls))
+        tls = self._tls.setdefault(host, tls)
+        return Client(name or host, (host, EXTRA_PORT), AGENT_USER, self._password, tls, options)
 
     def write_login(self) -> None:
-        """Writes the option files. Clients verify certificates by default from 11.4 on; older skip TLS."""
+        """Writes the programs' option files. From 11.4 on they verify by default; older ones skip TLS."""
         config, authority = self._config, self._config.secret("authority")
         unverified = ["disable-ssl-verify-server-cert"]
         usual = [f"ssl-ca={authority}", "ssl-verify-server-cert"] if text_of(authority) else unverified
         for path, lines in ((self._relayed, [*unverified, "skip-ssl"]), (config.login, ["ssl", *usual])):
-            as_member("client_config", path, AGENT_USER, config.secrets_dir / "galera_root_password")
+            as_member("client_config", path, AGENT_USER, self._password)
             with path.open("a") as file:
                 file.write("\n".join([*lines, ""]))
 

@@ -4,6 +4,7 @@
 the lists `tables` (the fields of Table), `changed` (names that DDL touched meanwhile) and `sizes`.
 """
 
+import re
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -19,7 +20,7 @@ from galera_swarm.services.agent_common.quoting import identifier, literal
 
 from .errors import BackupError, BrokenError
 from .long_lists import read_list, write_lists
-from .sql import Client, Rows, read_rows
+from .sql import Client, Rows
 from .system import log_line
 
 _SYSTEM = "('mysql', 'sys', 'information_schema', 'performance_schema')"
@@ -36,6 +37,8 @@ _WITH_COLUMNS = f"""SELECT * FROM (SELECT t.*, 0 AS place FROM ({_TABLES}) t UNI
 _CHECKSUMMED_BYTES = 4 << 30
 _TABLE_SECONDS, _ALL_SECONDS, _LIST_SECONDS = 300, 1800, 600
 _ATTEMPTS = 3
+#: In the file of 0.2.0, which is the output of the `mariadb` client.
+_ESCAPES = {"n": "\n", "t": "\t", "0": "\0"}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -103,8 +106,8 @@ def _described(member: Client) -> Iterator[tuple[list[str], dict[str, Any]]]:
         yield listed, vars(table)
 
 
-def _summing(index: int, table: Table) -> str:
-    """Return the SQL that counts and checksums one table, in a row that starts with `index`."""
+def _summing(index: int, table: Table) -> tuple[str, str]:
+    """Return the statements that count and checksum one table, in a row that starts with `index`."""
     exact = {column: f"CAST({identifier(column)} AS DOUBLE)" for column in table.floats}
     values = ", ".join(
         f"IFNULL(CRC32({exact.get(column, identifier(column))}), '')" for column in table.columns
@@ -114,7 +117,8 @@ def _summing(index: int, table: Table) -> str:
     # A replicated DDL statement aborts a transaction that blocks it. The rollback releases the table's lock.
     return (
         f"SELECT {index}, @@in_transaction, COUNT(*), {checksum} FROM {table}{history}"
-        " WHERE @@in_transaction; ROLLBACK TO SAVEPOINT unlocked;\n"
+        " WHERE @@in_transaction",
+        "ROLLBACK TO SAVEPOINT unlocked",
     )
 
 
@@ -127,17 +131,17 @@ def _summed(
     transaction was aborted.
     """
     statements = [
-        f"SET SESSION max_statement_time = {_TABLE_SECONDS if seconds else 0}, wsrep_retry_autocommit = 0;",
-        "SET SESSION sql_log_bin = 0;",  # else a rollback to a savepoint keeps the metadata locks
-        "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION WITH"
-        " CONSISTENT SNAPSHOT;",
+        f"SET SESSION max_statement_time = {_TABLE_SECONDS if seconds else 0}, wsrep_retry_autocommit = 0",
+        "SET SESSION sql_log_bin = 0",  # else a rollback to a savepoint keeps the metadata locks
+        "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ",
+        "START TRANSACTION WITH CONSISTENT SNAPSHOT",
         # All sessions share the variables behind these, so another SHOW STATUS can replace an answer.
-        *["SHOW STATUS LIKE 'binlog_snapshot_%';"] * 7,
-        "SAVEPOINT unlocked;\n",
+        *["SHOW STATUS LIKE 'binlog_snapshot_%'"] * 7,
+        "SAVEPOINT unlocked",
     ]
     sums = (_summing(index, table) for index, table in enumerate(tables) if table.has_rows)
-    found, answers, last = {}, Counter[tuple[str, str]](), "SELECT 'intact', @@in_transaction;\n"
-    for row in server.stream(chain(statements, sums, [last]), seconds, force=True):
+    found, answers, last = {}, Counter[tuple[str, str]](), "SELECT 'intact', @@in_transaction"
+    for row in server.stream(chain(statements, chain.from_iterable(sums), [last]), seconds, force=True):
         if len(row) == 2:
             answers[row[0].lower(), row[1]] += 1
         elif len(row) == 4 and row[1] == "1":
@@ -208,10 +212,15 @@ def _recorded(server: Client, path: Path) -> Iterator[Table]:
         if file.peek().startswith(b'{"format"'):
             return (Table(**entry) for entry in read_list(path, "tables"))
     by_name = {f"{row[0]}.{row[1]}": Table(schema=row[0], name=row[1]) for row in server.stream(_TABLES)}
-    return (
-        replace(by_name.get(row[0], Table(schema="", name=row[0])), found=f"{row[1]} rows, checksum 0")
-        for row in read_rows(path.read_bytes())
+    lines = path.read_bytes().decode(errors="replace").split("\n")[:-1]
+    counts = (
+        (re.sub(r"\\(.)", lambda match: _ESCAPES.get(match[1], match[1]), row[0]), row[1])
+        for row in (line.split("\t") for line in lines)
         if len(row) == 2
+    )
+    return (
+        replace(by_name.get(name, Table(schema="", name=name)), found=f"{count} rows, checksum 0")
+        for name, count in counts
     )
 
 
@@ -240,7 +249,7 @@ def check_all(server: Client) -> int:
     listing = "SELECT table_schema, table_name FROM information_schema.tables WHERE table_type <> 'VIEW' AND "
     system = map(_name, server.query(listing + "table_schema = 'mysql'", None))
     own = [_name(row) for row in server.stream(_TABLES) if row[2] != "VIEW"]
-    if damaged := damage(server.stream(f"CHECK TABLE {name};\n" for name in chain(system, own))):
+    if damaged := damage(server.stream(f"CHECK TABLE {name}" for name in chain(system, own))):
         message = f"restored tables are damaged: {_some(damaged)}"
         raise BrokenError(message)
     return len(own)

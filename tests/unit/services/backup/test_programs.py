@@ -32,7 +32,7 @@ from galera_swarm.services.backup.backup_agent.errors import BackupError
 from galera_swarm.services.backup.backup_agent.repository import Repository
 from galera_swarm.services.backup.backup_agent.restic import Restic
 from galera_swarm.services.backup.backup_agent.schedule import Note, Notes
-from galera_swarm.services.backup.backup_agent.sql import Client, Cluster
+from galera_swarm.services.backup.backup_agent.sql import Cluster
 from tests.unit.services.backup.fakes import FakeNotebook, config
 from tests.unit.services.backup.made import snapshot
 
@@ -61,7 +61,7 @@ def agent(tmp_path: Path) -> Agent:
     own, notebook = config(tmp_path, restic=tmp_path / "restic"), cast("Any", FakeNotebook(Notes()))
     return Agent(
         config=own,
-        cluster=cast("Any", SimpleNamespace(own=Client("fake", ()), standings=list)),
+        cluster=cast("Any", SimpleNamespace(own=SimpleNamespace(login=list), standings=list)),
         notebook=notebook,
         repository=Repository(own, notebook, Restic(own)),
     )

@@ -112,8 +112,9 @@ def test_no_statement_exceeds_a_packet() -> None:
     large = ["1", f"X'{'ab' * 900}'", "NULL", f"X'{'cd' * 1000}'"]
     made = list(inserts("INSERT ", [["0"], large], 1024))
     assert sum(count for _, count in made) == 2
-    text = "".join(statement for statement, _ in made)
-    assert max(map(len, text.splitlines())) < 1024
+    sent = [statement for statements, _ in made for statement in statements]
+    assert max(map(len, sent)) < 1024
+    text = "".join(sent)
     assert (text.count("ab"), text.count("cd")) == (900, 1000)
     with pytest.raises(BackupError, match="raise max_allowed_packet"):
         list(inserts("INSERT ", [large], 950))

@@ -4,8 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from galera_swarm.services.agent_common.quoting import identifier
 from galera_swarm.services.backup.backup_agent.options import buffer_pool_mb, option_file
-from galera_swarm.services.backup.backup_agent.sql import read_rows
+from galera_swarm.services.backup.backup_agent.sql import split
 from galera_swarm.services.backup.backup_agent.tables import damage
 
 
@@ -44,11 +45,10 @@ def test_the_buffer_pool_follows_the_containers_memory() -> None:
     assert [buffer_pool_mb(memory) for memory in (256, 512, 8192)] == [32, 128, 5248]
 
 
-@given(st.lists(st.lists(st.text(st.characters(codec="utf-8")), min_size=1), max_size=3))
-def test_any_name_survives_the_clients_batch_output(rows: list[list[str]]) -> None:
-    escapes = str.maketrans({"\\": "\\\\", "\n": "\\n", "\t": "\\t", "\0": "\\0"})
-    printed = "".join("\t".join(value.translate(escapes) for value in row) + "\n" for row in rows)
-    assert read_rows(printed.encode() + b"half a li") == rows
+@given(st.lists(st.text(st.sampled_from(";`'\"\\#/*-\n a")), max_size=3), st.sampled_from(["", ";", ";\n"]))
+def test_no_name_ends_a_statement(names: list[str], ending: str) -> None:
+    statements = [f"DROP DATABASE {identifier(name)}" for name in names]
+    assert split("; ".join(statements) + ending) == statements
 
 
 def test_damage_is_what_is_wrong_with_a_table() -> None:

@@ -219,7 +219,7 @@ def test_only_a_test_without_progress_is_ended(
     monkeypatch.setattr(prover, "time", Mock(sleep=pause, monotonic=lambda: 3601 * len(hours)))
     monkeypatch.setattr(prover, "TEST_SPARE_BYTES", 0)
     monkeypatch.setattr(prover, "Throttle", lambda _: Mock(share=lambda: 1))
-    monkeypatch.setattr(prover, "Client", lambda *_: Mock(query=lambda _: [["pages", next(pages)]]))
+    monkeypatch.setattr(prover, "client_of", lambda *_: Mock(query=lambda _: [["pages", next(pages)]]))
     with job, locked(tmp_path / "asking"):
         status = prover._supervise(world.agent(1), tmp_path, job.pid, is_test=True)
     assert (status == "hung") == is_hung
