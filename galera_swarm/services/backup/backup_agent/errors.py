@@ -5,7 +5,7 @@ import re
 from galera_swarm.services.agent_common.masking import without_secrets
 
 #: Begins a line of a job's output that names a part of its work that is missing. The job's status stays 0,
-#: because commands of earlier releases take any other status for a failure.
+#: because commands take any other status for a failure.
 OMITTED = "LEFT OUT: "
 
 

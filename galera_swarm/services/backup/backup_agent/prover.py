@@ -151,8 +151,7 @@ def serve_one(agent: Agent, run: Callable[[Sequence[str], Path], int]) -> None:
     while not (test := _next_job(agent.config)):
         time.sleep(0.5)
     with locked(test / "working"):
-        text = text_of(test / "wish")
-        words = json.loads(text) if text.startswith("[") else ["prove", text]  # an earlier release's agent
+        words = json.loads(text_of(test / "wish"))
         (test / "wish").unlink()
         if not (worker := os.fork()):
             try:

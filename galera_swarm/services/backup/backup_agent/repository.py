@@ -35,8 +35,6 @@ from .system import locked, log_line, note, now, output_of, remove, text_of
 T = TypeVar("T")
 
 _AGENT_HOST = re.compile(r"backup-(\d+|uploads)")
-#: Agents of earlier releases lock without the claim. In an upgrade they are gone after this many seconds.
-_UNCLAIMED_SECONDS = 45
 _LOCK_SECONDS = 600
 #: In a shared repository, locks must expire: the other stack's agents have the same host names.
 _EXPIRY_SECONDS = 1800
@@ -352,9 +350,9 @@ def _age(lock: dict[str, Any]) -> float:
 
 
 def _is_dead(lock: dict[str, Any]) -> bool:
-    """Return whether the lock is an agent's and stale. An operator's own restic is left alone."""
-    host, age = lock.get("hostname", ""), abs(_age(lock))
-    return host == socket.gethostname() or (bool(_AGENT_HOST.fullmatch(host)) and age > _UNCLAIMED_SECONDS)
+    """Return whether the lock is an agent's, and so stale. An operator's own restic is left alone."""
+    host = lock.get("hostname", "")
+    return host == socket.gethostname() or bool(_AGENT_HOST.fullmatch(host))
 
 
 def summary_of(output: str) -> dict[str, Any]:

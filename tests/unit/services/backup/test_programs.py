@@ -87,7 +87,7 @@ def locked_by(program: Program, host: str, age: int, snapshots: str = "[]") -> N
     )
 
 
-@pytest.mark.parametrize(("host", "age"), [(socket.gethostname(), 0), ("backup-77", 50)])
+@pytest.mark.parametrize(("host", "age"), [(socket.gethostname(), 0), ("backup-77", 0)])
 def test_the_lock_of_a_dead_agent_is_removed(
     agent: Agent, program: Program, monkeypatch: pytest.MonkeyPatch, host: str, age: int
 ) -> None:
@@ -99,7 +99,7 @@ def test_the_lock_of_a_dead_agent_is_removed(
 
 @pytest.mark.parametrize(
     ("host", "age", "claims"),
-    [("backup-77", 50, {"tidy": Note("galera-2")}), ("backup-77", 5, {}), ("the-operators-laptop", 600, {})],
+    [("backup-77", 50, {"tidy": Note("galera-2")}), ("the-operators-laptop", 600, {})],
 )
 def test_other_locks_stay_and_reading_needs_none(
     agent: Agent,
