@@ -4,6 +4,9 @@ The stream consists of chunks of up to 10 MB, each from a fixed offset of one fi
 zstd frame, which zstd compresses in independent jobs of 1 MiB. So unchanged pages give the same bytes again,
 whatever came before. `zstd --rsyncable` does that for any input, and takes half as much processor time again;
 restic's own compression takes three times as much. Wherever frames begin, they decompress to the same stream.
+
+zstd writes a frame for each input file, so each process gets several pipes. A process for each frame would
+spend a fifth of its time on starting and on fresh memory.
 """
 
 import os
@@ -15,7 +18,9 @@ from typing import IO
 
 from .system import widen
 
-_COMPRESS = ("zstd", "-1", "-T2", "-B1M", "--no-check", "--quiet")
+_COMPRESS = ("zstd", "-1", "-T2", "-B1M", "--no-check", "--quiet", "--stdout", "--force")
+#: Their widened pipes count towards the user's `pipe-user-pages-soft`, 64 MiB, until the process ends.
+_FRAMES_PER_PROCESS = 8
 _HEAD = struct.Struct("<8sxcI")  # magic, type, length of the path
 _PAYLOAD = struct.Struct("<Q12x")  # its length; offset and checksum
 _MAGIC = b"XBSTCK01"
@@ -33,7 +38,8 @@ class Compressor(threading.Thread):
         super().__init__(daemon=True)
         self._source, self._sink, self._log = source, sink, log
         self._zstd: subprocess.Popen[bytes] | None = None
-        self._input = -1
+        self._inputs: list[int] = []
+        """The pipes that zstd has yet to read; the first is that of the current frame."""
         self.size, self.status = 0, 1
 
     def run(self) -> None:
@@ -44,9 +50,9 @@ class Compressor(threading.Thread):
                 while self._copy_chunk():
                     pass
                 self._copy(1 << 62)  # the rest, which is no known chunk
-                self.status = self._end_frame()
+                self.status = self._end_process()
             except OSError:
-                self.status = self._end_frame() or 1
+                self.status = self._end_process() or 1
 
     def _copy_chunk(self) -> bool:
         head, length, is_known = self._read(_HEAD.size), 0, False
@@ -60,7 +66,7 @@ class Compressor(threading.Thread):
         if length >= _LARGE:
             self._begin_frame()
         while head:
-            written = os.write(self._input, head)
+            written = os.write(self._inputs[0], head)
             head, self.size = head[written:], self.size + written
         self._copy(length)
         return is_known
@@ -73,19 +79,33 @@ class Compressor(threading.Thread):
 
     def _copy(self, count: int) -> None:
         """Copies from pipe to pipe within the kernel."""
-        while count and (moved := os.splice(self._source.fileno(), self._input, min(count, _LARGE))):
+        while count and (moved := os.splice(self._source.fileno(), self._inputs[0], min(count, _LARGE))):
             count, self.size = count - moved, self.size + moved
 
     def _begin_frame(self) -> None:
-        if self._zstd and self._end_frame():
+        if len(self._inputs) > 1:
+            os.close(self._inputs.pop(0))
+        elif self._zstd and self._end_process():
             raise BrokenPipeError
-        self._zstd = subprocess.Popen(_COMPRESS, stdin=subprocess.PIPE, stdout=self._sink, stderr=self._log)
-        self._input = self._zstd.stdin.fileno() if self._zstd.stdin else -1
-        widen(self._input)
+        else:
+            self._start_process()
+        widen(self._inputs[0])
 
-    def _end_frame(self) -> int:
-        if not self._zstd or not self._zstd.stdin:
-            return 1
-        with suppress(OSError):
-            self._zstd.stdin.close()
-        return self._zstd.wait()
+    def _start_process(self) -> None:
+        ends = []
+        try:
+            for _ in range(_FRAMES_PER_PROCESS):
+                reading, writing = os.pipe()
+                ends.append(reading)
+                self._inputs.append(writing)
+            command = [*_COMPRESS, *(f"/dev/fd/{end}" for end in ends)]
+            self._zstd = subprocess.Popen(command, stdout=self._sink, stderr=self._log, pass_fds=ends)
+        finally:
+            for end in ends:
+                os.close(end)
+
+    def _end_process(self) -> int:
+        """Return zstd's exit status. Its unused pipes give empty frames."""
+        while self._inputs:
+            os.close(self._inputs.pop())
+        return self._zstd.wait() if self._zstd else 1

@@ -1,4 +1,4 @@
-"""The compression of a backup, with a fake zstd that marks where each frame begins."""
+"""The compression of a backup, with a fake zstd that marks where each frame, and each process, begins."""
 
 import struct
 import subprocess
@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from galera_swarm.services.backup.backup_agent import frames
 
-MARK = b"<frame>"
+MARK, PROCESS = b"<frame>", b"<process>"
 
 
 def chunk(size: int) -> bytes:
@@ -20,7 +20,8 @@ def chunk(size: int) -> bytes:
 
 
 def compressed(stream: bytes) -> bytes:
-    fake = ("sh", "-c", f"printf '{MARK.decode()}'; exec cat")
+    script = f"printf '{PROCESS.decode()}'; for file; do printf '{MARK.decode()}'; cat $file; done"
+    fake = ("sh", "-c", script, "sh")
     with (
         tempfile.TemporaryFile() as given_,
         tempfile.TemporaryFile() as sink,
@@ -37,9 +38,15 @@ def compressed(stream: bytes) -> bytes:
         return sink.read()
 
 
-def test_each_large_chunk_begins_a_frame() -> None:
-    small, large = chunk(500) + chunk(0), chunk(3 << 20)
-    assert compressed(small + large + small + large).split(MARK) == [b"", small, large + small, large]
+def test_each_large_chunk_begins_a_frame_but_not_a_process() -> None:
+    small, large = chunk(500) + chunk(0), chunk(1 << 20)
+    found = compressed((small + large) * 12)
+    assert found.count(PROCESS) == 2
+    assert list(filter(None, found.replace(PROCESS, b"").split(MARK))) == [
+        small,
+        *[large + small] * 11,
+        large,
+    ]
 
 
 @settings(max_examples=25)
@@ -49,4 +56,4 @@ def test_each_large_chunk_begins_a_frame() -> None:
 )
 def test_no_byte_is_lost_whatever_the_stream_holds(pieces: list[bytes], cut: int) -> None:
     stream = b"".join(pieces)[: -cut or None]
-    assert compressed(stream).replace(MARK, b"") == stream
+    assert compressed(stream).replace(MARK, b"").replace(PROCESS, b"") == stream

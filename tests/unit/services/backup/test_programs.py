@@ -52,7 +52,7 @@ def program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Program:
         (tmp_path / name).write_text(f"#!/bin/bash\ncd {tmp_path}\n{script}\n")
         (tmp_path / name).chmod(0o755)
 
-    write("zstd", "exec cat")
+    write("zstd", 'while [[ $1 == -* ]]; do shift; done; exec cat "$@"')
     return write
 
 
@@ -278,7 +278,7 @@ def test_a_backup_starts_after_the_drain_and_is_dated_by_its_end(
             "raise innodb_log_file_size",
         ),
         ("mariadb-backup", "kill -9 $$", r"raise backup.memoryMb \(now 512\)"),
-        ("zstd", "head -c 2; exit 1", "failed"),
+        ("zstd", "exit 1", "failed"),
         ("restic", "exit 12", "set backup.password"),
     ],
 )
