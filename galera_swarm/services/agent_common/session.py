@@ -72,7 +72,8 @@ def open_session(
         if isinstance(address, Path):
             connection.connect()
         else:
-            connection.ssl, connection.ctx = True, context  # as an argument, it would make TLS mandatory
+            # As an argument, a context would make TLS mandatory.
+            connection.ssl, connection.ctx = True, context  # type: ignore[attr-defined]
             try:
                 connection.connect(_channel(address))
             except OSError as exc:

@@ -13,7 +13,6 @@ import os
 import struct
 import subprocess
 import threading
-from contextlib import suppress
 from typing import IO
 
 from .system import widen

@@ -150,7 +150,7 @@ class Client:
                 raise
             session, options = self._open(), self.tls.options
         with session:
-            return [*options, f"--user={os.fsdecode(session.user)}"]
+            return [*options, f"--user={os.fsdecode(session.user or '')}"]
 
     def value(self, statements: str, seconds: float = 10) -> str:
         """Return the last value of the last row; empty if there is none."""
