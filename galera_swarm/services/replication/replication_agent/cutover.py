@@ -22,6 +22,7 @@ from .briefing import privileged_accounts
 from .checks import examine
 from .checks_settings import require_same_settings
 from .config import Config
+from .continuity import require_same_log
 from .control import Control
 from .errors import ReplicationError, SqlError
 from .events import restore_events
@@ -65,7 +66,7 @@ def cut_over(config: Config, member: Server, control: Control, *, compares: bool
     began = time.monotonic()
     try:
         raise_fence(fence, config.source, PAUSE_SECONDS - 1)
-        last = _drain(config, replica, fence, began + PAUSE_SECONDS)
+        last = _drain(config, replica, state, fence, began + PAUSE_SECONDS)
         if verification:
             _confirm(verification, None if fence["token"] else last, began + PAUSE_SECONDS)
         _decide(member, state, last, fence["token"])
@@ -155,7 +156,7 @@ def force(config: Config, member: Server, state: State) -> None:
         try:
             if is_paused:
                 start_replica(config, member, state)
-            _drain(config, replica, fence, time.monotonic() + PAUSE_SECONDS)
+            _drain(config, replica, state, fence, time.monotonic() + PAUSE_SECONDS)
             token = fence["token"]
             log_line("The cluster has applied the source's last transaction.")
         except ReplicationError as exc:
@@ -218,7 +219,7 @@ def _reach(replica: Replica, target: Position, deadline: float) -> None:
         raise ReplicationError(message)
 
 
-def _drain(config: Config, replica: Replica, fence: Fence, deadline: float) -> Position:
+def _drain(config: Config, replica: Replica, state: State, fence: Fence, deadline: float) -> Position:
     """Return the source's last position, once the cluster has applied it and the fence still holds."""
     with config.source.connect(_SECONDS) as source:
         if is_stack(source):
@@ -230,6 +231,8 @@ def _drain(config: Config, replica: Replica, fence: Fence, deadline: float) -> P
             time.sleep(max(0, seen + _STILL_SECONDS - time.monotonic()))
             last, before = current_position(source), last
             if last == before:
+                # After a reset, the cluster seems to be past transactions that it has never received.
+                require_same_log(source, state.stored.get("log"))
                 require_fenced(fence, source, config.source)
                 return last
         if last == first:
