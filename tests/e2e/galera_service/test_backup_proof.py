@@ -17,6 +17,7 @@ import pytest
 from galera_swarm.cli.operations.backup import restore as restore_module
 from galera_swarm.cli.operations.backup.target import planned
 from galera_swarm.cli.operations.errors import OperationError
+from galera_swarm.services.backup.backup_agent.notebook import TABLE as NOTEBOOK
 from galera_swarm.workstation.errors import PartlyDoneError
 from tests.e2e.galera_service.backups import Agents, backed_up_pair, last_gtid, restored, run
 from tests.e2e.galera_service.members import docker
@@ -88,6 +89,48 @@ def test_a_false_timestamp_neither_ends_a_restore_nor_extends_it(agents: Agents)
         assert rows(data, "SELECT v FROM r.t WHERE id >= 10") == [("future",), ("ordinary",)]
         times = re.findall(r"reached=1-1-\d+ of (.*) UTC", agents.do(1, "ask", "state"))
     assert 0 <= (moment - datetime.fromisoformat(times[0]).replace(tzinfo=UTC)).total_seconds() < 600
+
+
+@pytest.mark.parametrize(
+    "statements",
+    [
+        ("BEGIN", "DELETE FROM r.slow", "DO GET_LOCK('gate', 60)", "COMMIT"),
+        ("DELETE FROM r.slow WHERE GET_LOCK('gate', 60)",),
+    ],
+    ids=["open transaction", "long statement"],
+)
+def test_a_delete_that_committed_after_the_moment_is_not_restored(
+    agents: Agents, statements: tuple[str, ...]
+) -> None:
+    pair = agents.members
+    run(pair, "CREATE OR REPLACE TABLE r.slow (id INT PRIMARY KEY)", "INSERT INTO r.slow VALUES (1)")
+    agents.archived()  # the agents then have nothing to note, which would date the DELETE by chance
+    waiting = "SELECT 1 FROM information_schema.processlist WHERE state = 'User lock'"
+    with ThreadPoolExecutor() as pool, pair.connection(1, 120) as gate:
+        rows(gate, "DO GET_LOCK('gate', 0)")
+        deleting = pool.submit(run, pair, *statements)
+        agents.until("the DELETE", lambda: bool(pair.sql(1, waiting)), 30)
+        moment = int(datetime.fromisoformat(restore_point()).replace(tzinfo=UTC).timestamp())
+        ticked = f"SELECT 1 FROM {NOTEBOOK} WHERE what = 'tick' AND at > {moment}"
+        agents.until("a tick", lambda: bool(pair.sql(1, ticked)), 10)
+        rows(gate, "DO RELEASE_LOCK('gate')")
+        deleting.result()
+    agents.archived()
+    with agents.fetched(f"@{moment}") as data:
+        assert (rows(data, "SELECT id FROM r.slow"), pair.sql(1, "SELECT id FROM r.slow")) == ([(1,)], ())
+    idle = f"SELECT 1 FROM {NOTEBOOK} WHERE what = 'tick' AND at < UNIX_TIMESTAMP() - 3"
+    agents.until("the end of the ticks", lambda: bool(pair.sql(1, idle)), 30)
+
+
+def test_a_moment_during_a_schema_change_is_refused(agents: Agents) -> None:
+    pair = agents.members
+    moment = int(time.time()) + 3
+    run(pair, "CREATE EVENT r.late ON SCHEDULE AT NOW() + INTERVAL 1 + SLEEP(6) DAY DISABLE DO DO 0")
+    agents.archived()
+    status, output = agents.run(1, "fetch", pair.uuid(1), "-", f"@{moment}")
+    agents.do(1, "ask", "settle")
+    run(pair, "DROP EVENT r.late")
+    assert (status, "is ambiguous: the schema change" in output) == ("1", True), output
 
 
 def test_a_job_that_truncates_one_table_leaves_the_others_checksummed(agents: Agents) -> None:

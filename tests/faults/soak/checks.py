@@ -2,6 +2,7 @@
 
 import json
 import random
+import re
 import time
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -187,6 +188,10 @@ def restores_exactly(site: Site, record: Record, second: int) -> Iterator[str]:
     done = site.command(
         "restore", "--to", moment, "--database", "soak", "--into", _COPY, seconds=PATIENCE_SECONDS
     )
+    if running := re.search(r"the schema change \S+ ran from (.{19}) UTC", done.stderr):
+        began = datetime.fromisoformat(running[1]).replace(tzinfo=UTC)
+        yield from restores_exactly(site, record, int(began.timestamp()) - 1)
+        return
     if done.returncode:
         yield f"the restore to {moment} failed: {done.stderr.strip()[-400:]}"
         return

@@ -20,6 +20,7 @@ from .errors import BackupError
 MAGIC = b"\xfebin"
 HEADER = struct.Struct("<IBII6x")  # time, type, server id, size
 _GTID_BODY = struct.Struct("<QIB")  # sequence number, domain, flags
+_DURATION = struct.Struct("<4xi")  # of a statement, after its thread id; negative after `SET timestamp`
 _LISTED = struct.Struct("<IIQ")  # an entry of a GTID list: domain, server id, sequence number
 
 STOP, FORMAT, XID, INCIDENT, XA_PREPARE = 3, 15, 16, 26, 38
@@ -50,11 +51,15 @@ class Head:
 
 @dataclass(slots=True)
 class Transaction:
-    """A transaction in a log file. spans: the byte ranges of its events."""
+    """A transaction in a log file. spans: the byte ranges of its events.
+
+    time: when its last statement began. duration: for DDL, the seconds until this member had completed it.
+    """
 
     gtid: Gtid
     time: int
     spans: list[Span]
+    duration: int = 0
 
 
 @contextmanager
@@ -150,6 +155,8 @@ def transactions(data: Bytes) -> Iterator[Transaction]:
         elif kind == ANNOTATE and current and end - start > _LONGEST_ANNOTATION:
             current.spans.append((begin, start))
             begin = end
+        elif kind in (QUERY, QUERY_COMPRESSED) and current and flags & STANDALONE:
+            (current.duration,) = _DURATION.unpack_from(data, start + HEADER.size)
         elif kind == INCIDENT:
             message = "the binary log records an incident: the server could not log a change"
             raise BackupError(message)

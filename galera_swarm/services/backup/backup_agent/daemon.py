@@ -15,7 +15,7 @@ from pathlib import Path
 
 from galera_swarm.services.agent_common.waiting import wait_for
 
-from . import clocks, health, mirror, peers, plugins, prover, purge, restore, space, tables, timeline
+from . import clocks, health, mirror, peers, plugins, prover, purge, restore, space, tables, ticks, timeline
 from .agent import Agent
 from .archive import ARCHIVED, WAKE, Archiver
 from .errors import BackupError
@@ -67,7 +67,7 @@ def serve(agent: Agent) -> None:
         return 0
 
     loops: list[Callable[[], float]] = [archive, lambda: watch_member(agent), lambda: unlock(agent)]
-    loops += [lambda: purge.watch(agent)]
+    loops += [lambda: purge.watch(agent), lambda: ticks.tick(agent)]
     loops += [lambda: watch_space(agent)] if config.store_dir.is_dir() else []
     loops += [lambda: mirror.follow(config)] if config.mirror_dir.is_dir() else []
     run_loops(agent, scheduler.poll, *loops)

@@ -4,6 +4,7 @@ what      at                     note
 born      backups began          (nothing was due before)
 line      the timeline began     its ID (timeline.py)
 count     the last marker (peers.py)
+tick      a write was under way as a second began (ticks.py)
 apart     members give transactions different GTIDs: REASON
 tried     aligning them did not help: 0 VERSION
 repairs   backups in a row that were taken because of a gap: COUNT

@@ -6,6 +6,9 @@ own number only matters between two of those, where files overlap.
 
 A transaction carries its session's time, which `SET timestamp` or another server's clock can make anything.
 One whose time cannot be true is placed by its neighbours, and by when its file was last written.
+
+That time is the start of a statement, and not its commit. A transaction that committed in a later second
+follows a tick (ticks.py), but no tick can pass DDL.
 """
 
 from collections.abc import Iterator, Sequence
@@ -73,6 +76,7 @@ class Selection:
                 break
             while unplaced:
                 self._take(unplaced.pop(0), spans, closed)
+            self._refuse_unfinished(transaction)
             self._take(transaction, spans, closed)
             if self.is_done:
                 break
@@ -120,6 +124,22 @@ class Selection:
             )
             raise BackupError(message)
         self._is_stopped = True
+
+    def _refuse_unfinished(self, transaction: binlog.Transaction) -> None:
+        """Raises BackupError for DDL that was running at the target time.
+
+        The writer may have completed it earlier than the member that logged it, so either choice could be
+        wrong. The duration of replicated DDL includes the replication's lag, and says nothing.
+        """
+        moment, ended = self._target.moment, transaction.time + transaction.duration
+        is_own = transaction.gtid.domain == self._domain
+        if moment is not None and is_own and transaction.time <= moment < ended:
+            message = (
+                f"{utc_text(moment)} is ambiguous: the schema change {transaction.gtid} ran from"
+                f" {utc_text(transaction.time)} to {utc_text(ended)}. Use --to {self.last} to stop before it,"
+                f" or --to {transaction.gtid} to include it"
+            )
+            raise BackupError(message)
 
     def _take(self, transaction: binlog.Transaction, spans: list[binlog.Span], closed: int) -> None:
         gtid = self.position[transaction.gtid.domain] = self.last = transaction.gtid

@@ -67,11 +67,15 @@ def event(kind: int, body: bytes = b"", time: int = 0, server: int = 1) -> bytes
     return binlog.HEADER.pack(time, kind, server, binlog.HEADER.size + len(body) + 4) + body + b"crc!"
 
 
-def transaction(gtid: str, rows: bytes = b"rows", *, time: int = 0, is_ddl: bool = False) -> bytes:
+def transaction(
+    gtid: str, rows: bytes = b"rows", *, time: int = 0, is_ddl: bool = False, duration: int = 0
+) -> bytes:
     """Return a transaction as a member logs it."""
     ((domain, server, number),) = parse_gtids(gtid)
     start = event(GTID, struct.pack("<QIB6x", number, domain, is_ddl), time, server)
-    return start + (event(QUERY, rows) if is_ddl else event(23, rows) + event(binlog.XID, bytes(8)))
+    if is_ddl:
+        return start + event(QUERY, struct.pack("<4xi", duration) + rows)
+    return start + event(23, rows) + event(binlog.XID, bytes(8))
 
 
 DESCRIPTION = binlog.MAGIC + event(binlog.FORMAT, b"format")

@@ -63,6 +63,23 @@ def test_a_moment_ends_before_the_first_later_transaction() -> None:
     assert selected([log("", logged[:3]), log("1-1-3", logged[3:])], "", moment=20) == b"".join(logged[:2])
 
 
+@pytest.mark.parametrize("moment", [20, 49])
+def test_a_moment_during_ddl_is_refused_with_both_choices(moment: int) -> None:
+    logged = [transaction("1-1-1", time=10), transaction("1-1-2", time=20, is_ddl=True, duration=30)]
+    with pytest.raises(BackupError, match="--to 1-1-1 to stop before it, or --to 1-1-2 to include it"):
+        selected([log("", logged)], "", moment=moment)
+
+
+@pytest.mark.parametrize(
+    ("gtid", "duration", "moment", "count"),
+    [("1-1-2", 30, 19, 1), ("1-1-2", 30, 50, 2), ("1-1-2", -5, 20, 2), ("7-1-1", 30, 30, 2)],
+    ids=["before", "after", "false timestamp", "replicated late"],
+)
+def test_other_moments_near_ddl_are_restored(gtid: str, duration: int, moment: int, count: int) -> None:
+    logged = [transaction("1-1-1", time=10), transaction(gtid, time=20, is_ddl=True, duration=duration)]
+    assert selected([log("", logged)], "", moment=moment) == b"".join(logged[:count])
+
+
 @pytest.mark.parametrize("listed", ["1-1-9", ""], ids=["listed", "after an SST"])
 def test_missing_transactions_are_never_skipped(listed: str) -> None:
     with pytest.raises(BackupError, match="transactions 7 to 9 are missing"):

@@ -77,7 +77,7 @@ def test_the_target_leads_into_the_statements_timeline(
 
 def test_the_target_before_a_statement_is_the_last_replayed_transaction_of_any_domain() -> None:
     def ddl(gtid: str) -> bytes:
-        return made.transaction(gtid, struct.pack("<8xB2xH", 0, 0) + b"\0DROP", time=150, is_ddl=True)
+        return made.transaction(gtid, struct.pack("<B2xH", 0, 0) + b"\0DROP", time=150, is_ddl=True)
 
     catalogue = made.catalogue(
         "b full at=100 gtid=1-1-10 line=a.1.s\n"
