@@ -3,8 +3,11 @@
 A stack whose cloud is on this machine (a loopback endpoint) keeps its state in the checkout, encrypted with a
 generated passphrase. Any other stack uses what the user is logged in to. GALERA_SWARM_BACKEND overrides this:
 `file` is the checkout, `login` what the user is logged in to, anything else a backend URL.
+
+A stack's servers hold its passphrase, so a new stack outside the sandbox shares it with no other.
 """
 
+import glob
 import ipaddress
 import json
 import os
@@ -90,11 +93,28 @@ def stack_environment(stack: str, config_file: Path | None = None) -> dict[str, 
         environment["PULUMI_BACKEND_URL"] = backend
     if backend == checkout_backend():
         STATE.mkdir(mode=0o700, exist_ok=True)
-        _use_passphrase(environment, passphrase_file())
-    own = stack_passphrase_file(stack)
-    if own.exists() and (backend == checkout_backend() or not any(map(environment.get, _PASSPHRASES))):
+        use_project_passphrase(environment, stack, config_file)
+    elif (own := stack_passphrase_file(stack)).exists() and not any(map(environment.get, _PASSPHRASES)):
         _use_passphrase(environment, own)
     return environment
+
+
+def use_project_passphrase(environment: dict[str, str], stack: str, config_file: Path | None = None) -> None:
+    """Set the passphrase of a stack whose state is in the checkout: its own, or else the shared one."""
+    shared, own = passphrase_file(), stack_passphrase_file(stack)
+    if not own.exists() and config_file is None and _is_new(stack) and not is_local(stack):
+        _generate(own)
+    _use_passphrase(environment, own if own.exists() else shared)
+
+
+def _is_new(stack: str) -> bool:
+    """Return whether the stack has a file, but nothing that a passphrase may already have encrypted."""
+    file, name = stack_config(stack), glob.escape(stack.rpartition("/")[2])
+    if not file.exists() or any((STATE / ".pulumi" / "stacks").rglob(f"{name}.json*")):
+        return False
+    configs = filter(Path.exists, (file, STATE / "config" / file.name))
+    # Dropping the zero bytes also finds it in UTF-16.
+    return not any(b"encryptionsalt" in config.read_bytes().replace(b"\0", b"") for config in configs)
 
 
 def _use_passphrase(environment: dict[str, str], file: Path) -> None:
@@ -103,10 +123,7 @@ def _use_passphrase(environment: dict[str, str], file: Path) -> None:
 
 
 def stack_passphrase_file(stack: str) -> Path:
-    """Return where `recover-state` puts the passphrase of one stack.
-
-    The project's other stacks keep theirs.
-    """
+    """Return the file of a stack's own passphrase, which was generated or put there by `recover-state`."""
     return PASSPHRASE_FILE.parent / stack.rpartition("/")[2] / "passphrase"
 
 
@@ -224,23 +241,29 @@ def program_lists_servers(stack: str) -> bool:
 
 
 def passphrase_file() -> Path:
-    """Return the passphrase file of the checkout's backend, created on first use and readable only by its
-    owner. Without it, the checkout's stacks cannot be decrypted.
+    """Return the passphrase file of the checkout's stacks that have none of their own, created on first use.
+
+    Without it, they cannot be decrypted.
     """
     if not PASSPHRASE_FILE.exists():
-        PASSPHRASE_FILE.parent.mkdir(mode=0o700, exist_ok=True)
-        unfinished = PASSPHRASE_FILE.with_suffix(f".{os.getpid()}")
-        descriptor = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-        with os.fdopen(descriptor, "w") as file:
-            file.write(secrets.token_urlsafe(32))
-        try:
-            os.link(unfinished, PASSPHRASE_FILE)
-        except FileExistsError:
-            # Another run has created it meanwhile, and its passphrase wins.
-            pass
-        finally:
-            unfinished.unlink()
+        _generate(PASSPHRASE_FILE)
     return PASSPHRASE_FILE
+
+
+def _generate(file: Path) -> None:
+    """Write a random passphrase that only its owner can read."""
+    file.parent.mkdir(mode=0o700, exist_ok=True)
+    unfinished = file.with_suffix(f".{os.getpid()}")
+    descriptor = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    with os.fdopen(descriptor, "w") as opened:
+        opened.write(secrets.token_urlsafe(32))
+    try:
+        os.link(unfinished, file)
+    except FileExistsError:
+        # Another run has created it meanwhile, and its passphrase wins.
+        pass
+    finally:
+        unfinished.unlink()
 
 
 def _user_home() -> Path:

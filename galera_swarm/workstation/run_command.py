@@ -16,13 +16,14 @@ from pathlib import Path
 from galera_swarm.cli.client.pulumi import pulumi
 from galera_swarm.cli.operations.deploy.recovery import recover
 from galera_swarm.cli.operations.deploy.stack_config import effective_config, project_directory
-from galera_swarm.workstation.checkout import DEV_STACK
+from galera_swarm.workstation.checkout import DEV_STACK, stack_config
 from galera_swarm.workstation.environment import (
     TAKING_ALL_AWAY,
     backend_url,
     checkout_backend,
     for_the_engine,
     stack_environment,
+    use_project_passphrase,
 )
 from galera_swarm.workstation.errors import ToolError, explained
 
@@ -111,6 +112,9 @@ def _create_stack(command: Sequence[str], environment: dict[str, str]) -> int:
     """Run `stack init` beside the state, which keeps its salt out of the shared file. Selects it here too."""
     where = ["--cwd", str(project_directory())]
     environment.pop("PULUMI_STACK", None)
+    words = command[command.index("init") + 1 :]
+    if name := next((word for word in words if stack_config(word).exists()), None):
+        use_project_passphrase(environment, name)
     status = subprocess.run([*command, *where], env=environment, check=False).returncode
     if status == 0 and not {"--no-select", "--help", "-h"} & {*command}:
         pulumi(environment, "stack", "select", _selected(environment, *where))

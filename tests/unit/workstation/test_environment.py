@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from galera_swarm.workstation import environment
+from galera_swarm.workstation import environment, run_command
 from galera_swarm.workstation.checkout import ROOT
 
 
@@ -113,6 +113,44 @@ def test_a_users_own_passphrase_does_not_reach_the_checkouts_backend(
 ) -> None:
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "theirs")
     assert "PULUMI_CONFIG_PASSPHRASE" not in environment.stack_environment("dev")
+
+
+def passphrase(stack: str) -> str:
+    return environment.passphrase_of(environment.stack_environment(stack))
+
+
+def test_each_new_stack_outside_the_sandbox_gets_a_passphrase_of_its_own(checkout: Path) -> None:
+    (checkout / "Pulumi.staging.yaml").write_text((checkout / "Pulumi.prod.yaml").read_text())
+    first = [passphrase(stack) for stack in ("dev", "prod", "staging")]
+    assert (len(set(first)), first[0]) == (3, environment.passphrase_file().read_text())
+    (checkout / "Pulumi.prod.yaml").write_text("encryptionsalt: v1:x\n")
+    assert passphrase("prod") == first[1]
+    assert stat.S_IMODE(environment.stack_passphrase_file("prod").stat().st_mode) == 0o600
+
+
+@pytest.mark.parametrize(
+    ("file", "encoding"),
+    [
+        ("Pulumi.prod.yaml", "utf-8"),
+        ("Pulumi.prod.yaml", "utf-16"),
+        (".pulumi-state/config/Pulumi.prod.yaml", "utf-8"),
+        (".pulumi-state/.pulumi/stacks/before-a-rename/prod.json", "utf-8"),
+    ],
+)
+def test_a_stack_that_has_used_the_shared_passphrase_keeps_it(checkout: Path, file: str, encoding: str):
+    (checkout / file).parent.mkdir(parents=True, exist_ok=True)
+    (checkout / file).write_text("{}" if file.endswith(".json") else "encryptionsalt: v1:x\n", encoding)
+    assert passphrase("prod") == passphrase("dev")
+
+
+def test_stack_init_uses_the_passphrase_of_the_stack_that_it_creates(checkout: Path, monkeypatch) -> None:
+    pulumi = checkout / "pulumi"
+    pulumi.write_text(f'#!/bin/sh\ncat "$PULUMI_CONFIG_PASSPHRASE_FILE" >{checkout}/used\n')
+    pulumi.chmod(0o755)
+    monkeypatch.setattr(run_command, "stack_config", environment.stack_config)
+    monkeypatch.setattr(run_command, "project_directory", lambda: checkout)
+    assert run_command.main([str(pulumi), "stack", "init", "--no-select", "prod"]) == 0
+    assert passphrase("dev") != (checkout / "used").read_text() == passphrase("prod")
 
 
 def test_the_checkouts_programs_come_first() -> None:
