@@ -157,10 +157,14 @@ def test_the_backup_repository_has_a_copy_which_never_replaces_a_newer_state(tea
     assert "is not overwritten" in alice.run("recover-state", "--file", str(file), "--yes", status=1)
 
     file.write_text(on("db-2", f"{restic} dump --tag state latest state.json"))
+    passphrase = (alice.project / ".secrets" / NAME / "passphrase").read_text()
     for directory in (".secrets", ".pulumi-state"):
         shutil.rmtree(alice.project / directory)
     alice.stack_file.unlink()
+    assert "needs the passphrase" in alice.run("recover-state", "--file", str(file), "--yes", status=1)
+    alice.variables = {"PULUMI_CONFIG_PASSPHRASE": passphrase}
     alice.run("recover-state", "--file", str(file), "--yes")
+    alice.variables = {}
     assert json.loads(alice.run("output", "--json", "--show-secrets")) == team.outputs
 
 

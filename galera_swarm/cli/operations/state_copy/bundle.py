@@ -2,12 +2,20 @@
 
 A server has three files: `copy`, the encrypted bundle; `key`, which decrypts it; and `version`, in plain
 text, from which a workstation sees whether its own state is outdated.
+
+The copy in the backup repository is sealed with the state's passphrase, since other stacks read that
+repository with the backup password.
 """
 
+import base64
 import gzip
+import hashlib
 import json
 import re
-from dataclasses import asdict, dataclass, field, fields
+import secrets
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import asdict, dataclass, field, fields, replace
 from typing import Any
 
 import yaml  # type: ignore[import-untyped]
@@ -43,7 +51,7 @@ class Bundle:
 
     @property
     def text(self) -> str:
-        """Return the bundle as plain text. In the backup repository, restic encrypts it."""
+        """Return the bundle as plain text."""
         return json.dumps({**asdict(self), "version": self.version.text})
 
 
@@ -77,6 +85,39 @@ def parse_bundle(text: str | bytes) -> Bundle:
         pass
     message = "it is not a complete copy of a state"
     raise OperationError(message)
+
+
+def seal(bundle: Bundle) -> str:
+    """Return the text for the backup repository.
+
+    Without a passphrase, another provider encrypts the state's secrets. The SSH key is not among them.
+    """
+    if not bundle.passphrase:
+        return replace(bundle, ssh_key="").text
+    salt = secrets.token_hex(16)
+    token = _cipher(bundle.passphrase, salt).encrypt(gzip.compress(bundle.text.encode(), 6))
+    return json.dumps({"salt": salt, "sealed": token.decode()})
+
+
+def unseal(text: bytes, passphrases: Iterable[str]) -> Bundle:
+    """Open the result of `seal`, or the plain copy of a release before 0.8.0. Raises OperationError."""
+    try:
+        found = json.loads(text)
+        salt, token = str(found["salt"]), str(found["sealed"])
+    except ValueError, KeyError, TypeError:
+        return parse_bundle(text)
+    for passphrase in passphrases:
+        with suppress(InvalidToken, ValueError):
+            return parse_bundle(gzip.decompress(_cipher(passphrase, salt).decrypt(token)))
+    message = "it needs the passphrase that the state had then; export that as PULUMI_CONFIG_PASSPHRASE"
+    raise OperationError(message)
+
+
+def _cipher(passphrase: str, salt: str) -> Fernet:
+    key = hashlib.scrypt(
+        passphrase.encode(), salt=salt.encode(), n=1 << 16, r=8, p=2, maxmem=1 << 27, dklen=32
+    )
+    return Fernet(base64.urlsafe_b64encode(key))
 
 
 def read_version(server: Session) -> Version | None:

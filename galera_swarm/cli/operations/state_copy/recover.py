@@ -6,6 +6,7 @@ Each `up` stores a copy of Pulumi's state, the stack file and their secrets (a b
 
 import base64
 import hashlib
+import os
 import sys
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -15,7 +16,7 @@ from pathlib import Path
 from galera_swarm.cli.operations.deploy.engine_run import EngineStack
 from galera_swarm.cli.operations.deploy.lineage import LocalState, Version, local_state, newest, other_keys
 from galera_swarm.cli.operations.errors import OperationError
-from galera_swarm.cli.operations.state_copy.bundle import Bundle, parse_bundle, read_bundle, read_version
+from galera_swarm.cli.operations.state_copy.bundle import Bundle, read_bundle, read_version, unseal
 from galera_swarm.cli.operations.state_copy.first_contact import candidates
 from galera_swarm.cli.operations.state_copy.reach import enter, enter_all
 from galera_swarm.cli.operations.state_copy.rebuild import (
@@ -26,6 +27,7 @@ from galera_swarm.cli.operations.state_copy.rebuild import (
 )
 from galera_swarm.cli.operations.state_copy.store import generated_key
 from galera_swarm.workstation.checkout import PROJECT, ROOT
+from galera_swarm.workstation.environment import passphrase_of
 from galera_swarm.workstation.errors import PartlyDoneError, ToolError
 from providers.lock.server_lock import ServerLock
 from providers.lock.servers import servers_of
@@ -52,7 +54,7 @@ def recover_state(name: str, *, server: str, file: Path | None, confirm: Callabl
     """
     stack = EngineStack.open(name)
     if file:
-        _apply(stack, _from_file(name, file), confirm)
+        _apply(stack, _from_file(stack, file), confirm)
         return
     with ExitStack() as sessions:
         first = _from_any_server(name, server, sessions)
@@ -61,9 +63,10 @@ def recover_state(name: str, *, server: str, file: Path | None, confirm: Callabl
             _apply(stack, _newest(first, sessions), confirm)
 
 
-def _from_file(name: str, file: Path) -> Found:
+def _from_file(stack: EngineStack, file: Path) -> Found:
+    passphrases = map(passphrase_of, (stack.environment, os.environ))  # in the project, Pulumi gets only ours
     try:
-        bundle = _ours(parse_bundle(file.read_bytes()), name)
+        bundle = _ours(unseal(file.read_bytes(), passphrases), stack.name)
     except (OSError, OperationError) as exc:
         message = f"{file} cannot be used: {exc.strerror if isinstance(exc, OSError) else exc}"
         raise OperationError(message) from exc

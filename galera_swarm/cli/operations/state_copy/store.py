@@ -28,6 +28,7 @@ from galera_swarm.cli.operations.state_copy.bundle import (
     Bundle,
     read_bundle,
     read_version,
+    seal,
     without_api_key,
     write_bundle,
     write_version,
@@ -172,7 +173,7 @@ def _back_up(state: LocalState, bundle: Bundle, servers: Mapping[str, Session]) 
     reason = "no backup agent runs" if agents else ""
     for agent in (agent for agent in agents if agent["server"] in servers):
         try:
-            done = ask_agent(servers[agent["server"]], "ask", "keep-state", stdin=bundle.text)
+            done = ask_agent(servers[agent["server"]], "ask", "keep-state", stdin=seal(bundle))
         except SshError as exc:
             reason = str(exc)
             break

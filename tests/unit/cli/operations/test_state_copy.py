@@ -9,6 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import MagicMock
 
 import pytest
 import yaml
@@ -19,10 +20,10 @@ from galera_swarm.cli.operations.deploy.lineage import LocalState, Version, pars
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.lifecycle.exclusive import _holds_a_personal_key, refuse_outdated
 from galera_swarm.cli.operations.state_copy import bundle as bundles
-from galera_swarm.cli.operations.state_copy import first_contact, personal_key, rebuild, recover
+from galera_swarm.cli.operations.state_copy import first_contact, personal_key, rebuild, recover, store
 from galera_swarm.cli.operations.state_copy.bundle import Bundle, without_api_key
 from galera_swarm.cli.operations.state_copy.store import _with_deployed_file
-from galera_swarm.workstation.checkout import ROOT
+from galera_swarm.workstation.checkout import PROJECT, ROOT
 from galera_swarm.workstation.errors import PartlyDoneError, ToolError
 from providers.lock.servers import EXISTING
 from providers.ssh import Login, Session, Target, connect
@@ -236,6 +237,37 @@ def test_a_copy_is_encrypted_and_a_missing_or_damaged_one_is_reported(server, tm
     file.write_text(file.read_text()[:-8])
     with pytest.raises(OperationError, match="damaged"):
         bundles.read_bundle(server)
+
+
+def from_file(tmp_path: Path, text: str, **environment: str) -> Bundle:
+    (file := tmp_path / "state.json").write_text(text)
+    stack: Any = SimpleNamespace(name="prod", environment=environment)
+    return recover._from_file(stack, file).bundle
+
+
+def test_the_repositorys_copy_opens_only_with_the_passphrase(tmp_path, monkeypatch, alice):
+    monkeypatch.delenv("PULUMI_CONFIG_PASSPHRASE_FILE", raising=False)
+    monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "that of staging")
+    written = replace(bundle_of(state(alice, 1), stored(state(alice, 1))), project=PROJECT)
+    sent = []
+    monkeypatch.setattr(store, "stack_outputs", lambda _: {"backup": {"agents": [{"server": "db-1"}]}})
+    monkeypatch.setattr(store, "ask_agent", lambda *_, stdin: sent.append(stdin) or MagicMock())
+    assert store._back_up(state(alice, 1), written, {"db-1": MagicMock()})
+    with pytest.raises(OperationError, match="needs the passphrase"):
+        from_file(tmp_path, sent[0])
+    assert from_file(tmp_path, sent[0], PULUMI_CONFIG_PASSPHRASE=written.passphrase) == written
+    monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", written.passphrase)
+    assert from_file(tmp_path, sent[0], PULUMI_CONFIG_PASSPHRASE="of a new project") == written
+
+
+def test_the_plain_copy_of_an_earlier_release_needs_no_passphrase(tmp_path, alice):
+    written = replace(bundle_of(state(alice, 1), stored(state(alice, 1))), project=PROJECT)
+    assert from_file(tmp_path, written.text) == written
+
+
+def test_with_another_secrets_provider_the_repository_gets_no_ssh_key(tmp_path, alice):
+    written = replace(bundle_of(state(alice, 1), stored(state(alice, 1))), project=PROJECT, passphrase="")
+    assert from_file(tmp_path, bundles.seal(written)) == replace(written, ssh_key="")
 
 
 def test_the_deployed_stack_file_stays_unless_its_encryption_is_outdated(server, alice):
