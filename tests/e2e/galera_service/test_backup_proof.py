@@ -124,8 +124,8 @@ def test_a_delete_that_committed_after_the_moment_is_not_restored(
 
 def test_a_moment_during_a_schema_change_is_refused(agents: Agents) -> None:
     pair = agents.members
-    moment = int(time.time()) + 3
     run(pair, "CREATE EVENT r.late ON SCHEDULE AT NOW() + INTERVAL 1 + SLEEP(6) DAY DISABLE DO DO 0")
+    moment = int(time.time())  # the writer has slept before it replicated; the archived member sleeps now
     agents.archived()
     status, output = agents.run(1, "fetch", pair.uuid(1), "-", f"@{moment}")
     agents.do(1, "ask", "settle")
