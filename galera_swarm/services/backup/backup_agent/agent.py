@@ -15,7 +15,7 @@ from .config import Config
 from .notebook import Notebook, is_claimed
 from .repository import Repository, SourceRepository
 from .restic import Restic, SourceRestic
-from .schedule import candidates, clock_offsets
+from .schedule import clock_offsets, right_candidates
 from .sql import Cluster, SqlError
 
 
@@ -48,7 +48,7 @@ class Agent:
 
     def member_to_back_up(self, failures: int = 0) -> str:
         """Return the member to back up; each failure selects the next one. Empty if none is Synced."""
-        names = candidates(self.cluster.standings())
+        names = right_candidates(self.cluster.standings())
         return names[failures % len(names)] if names else ""
 
 

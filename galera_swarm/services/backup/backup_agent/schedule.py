@@ -116,7 +116,7 @@ class Standing(NamedTuple):
     """A member's state. id: its Galera UUID, which contains the time at which it joined.
 
     state: its wsrep_local_state; 0 without an answer. ahead: the seconds by which its clock is ahead of this
-    agent's. is_writable: it has read_only off.
+    agent's. is_writable: it has read_only off. is_different: its data is not the writer's.
     """
 
     name: str
@@ -124,6 +124,7 @@ class Standing(NamedTuple):
     state: int
     ahead: float = 0
     is_writable: bool = False
+    is_different: bool = False
 
     @property
     def serves(self) -> bool:
@@ -234,6 +235,11 @@ def candidates(members: Sequence[Standing]) -> list[str]:
     """
     synced = _oldest_first(members, _SYNCED)[::-1]
     return synced[:-1] or synced
+
+
+def right_candidates(members: Sequence[Standing]) -> list[str]:
+    """Return the candidates among the members with the writer's data."""
+    return candidates([member for member in members if not member.is_different]) or candidates(members)
 
 
 def archivers(members: Sequence[Standing]) -> list[str]:

@@ -14,6 +14,7 @@ import pymysql
 from galera_swarm.services.agent_common.locks import IS_LOCKED
 from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT, is_from_server
 from galera_swarm.services.agent_common.masking import without_secrets
+from galera_swarm.services.agent_common.orders import CHECKS_TABLE, ORDERS_ROW, parse_orders
 from galera_swarm.services.agent_common.session import open_session
 from galera_swarm.services.agent_common.tokens import tokens
 
@@ -34,6 +35,8 @@ _STANDING = f"""SELECT @@wsrep_node_name, @@timestamp, CONCAT(@@read_only) IN ('
     MAX(IF(variable_name = 'WSREP_GCOMM_UUID', variable_value, '')),
     IF({IS_LOCKED}, 2, MAX(IF(variable_name = 'WSREP_LOCAL_STATE', variable_value, 0)))
     FROM information_schema.global_status WHERE variable_name IN ('WSREP_GCOMM_UUID', 'WSREP_LOCAL_STATE')"""
+_ORDERS = f"""SELECT value, variable_value FROM {CHECKS_TABLE}, information_schema.global_status
+    WHERE name = '{ORDERS_ROW}' AND variable_name = 'WSREP_LOCAL_STATE_UUID'"""
 
 
 class SqlError(BackupError):
@@ -235,16 +238,23 @@ class Cluster:
 
     def standings(self, seconds: float = 10) -> list[Standing]:
         """Return the state of the member at each address; empty for one that does not answer."""
-        found = []
+        found, different = [], self._different(seconds)
         for member in self.everybody():
             try:
                 name, clock, writable, identity, state = member.query(_STANDING, seconds)[0]
                 ahead = float(clock) - time.time()
                 number = int(state) if state.isdecimal() else 0
-                found.append(Standing(name, identity, number, ahead, is_writable=writable == "1"))
+                found.append(Standing(name, identity, number, ahead, writable == "1", name in different))
             except SqlError:
                 found.append(Standing("", "", 0))
         return found
+
+    def _different(self, seconds: float) -> list[str]:
+        """Return the members that wait for their repair. Before the first comparison there is no table."""
+        with suppress(SqlError):
+            for orders, cluster in self.own.query(_ORDERS, min(seconds, 2)):
+                return parse_orders(orders, cluster).different
+        return []
 
 
 def _resolved(name: str) -> set[str]:

@@ -15,6 +15,7 @@ from galera_swarm.services.backup.backup_agent.schedule import (
     is_test_due,
     latest_due,
     may_retry,
+    right_candidates,
 )
 from galera_swarm.settings.cron import expanded
 
@@ -172,3 +173,9 @@ def test_metrics_keep_their_names_and_an_agent_that_does_not_archive_vouches_for
 def test_the_last_backup_keeps_its_stored_text(text: str, fields: tuple[object, ...], written: str) -> None:
     last = notes(full=(1, text)).last_backup
     assert (last, str(last)) == (fields, written)
+
+
+@pytest.mark.parametrize(("different", "names"), [("", "32"), ("3", "2"), ("23", "1"), ("123", "32")])
+def test_a_member_that_differs_from_the_writer_is_not_backed_up(different: str, names: str) -> None:
+    standings = [Standing(name, name, 4, is_different=name in different) for name in "123"]
+    assert "".join(right_candidates(standings)) == names
