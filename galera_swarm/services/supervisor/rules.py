@@ -1,4 +1,4 @@
-"""Decides who is the writer. The numbers are those of "Choosing the writer" in docs/explanation/failover.md.
+"""Decides who is the writer, by the rules of "Choosing the writer" in docs/internals/member-rules.md.
 
 The writer is the oldest member of the view that can serve, so no vote is needed. A member reserves the role
 first, and asks the others afterwards. So of two that reserve at the same time, at least one sees the other.
