@@ -5,7 +5,7 @@ import shlex
 SERVICE_LABEL = "com.docker.swarm.service.name"
 #: Exit status of a script that starts with `require_container` when the service has no running container.
 NOT_RUNNING = 3
-#: The distance from the clients' port to a member's own in a single-writer stack.
+#: As in settings/model. Providers may not import that, and reading the settings must load no provider.
 OWN_PORT_OFFSET = 10000
 
 

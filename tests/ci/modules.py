@@ -199,7 +199,7 @@ MODULES = (
     Module(
         "galera_service/repair",
         4,
-        39,
+        34,
         f"services/checks/ services/agent_common/orders.py {_supervisor('repair')}",
     ),
     Module("galera_service/refused", 2, 33, "settings/grants.py tests/e2e/galera_service/forbidden.py"),
@@ -275,7 +275,7 @@ MODULES = (
     ),
     Module("galera_service/replication_members", 4, 19, _PRIMARY),
     Module("galera_service/replication_copy", 4, 21, _COPY),
-    Module("galera_service/rules", 5, 13, f"{_ALERTS} tests/e2e/galera_service/alert_cases.py"),
+    Module("galera_service/rules", 5, 32, f"{_ALERTS} tests/e2e/galera_service/alert_cases.py"),
     Module("galera_service/server_rules", 1, 34, f"{_ALERTS} client/server_ components/host/shell/priority"),
     Module(
         "galera_service/schema_change",
@@ -304,10 +304,10 @@ MODULES = (
     Module(
         "galera_service/trial",
         1,
-        13,
+        42,
         f"{_members('server/trial', 'server/server', 'server/flavor')} providers/galera/tri",
     ),
-    Module("galera_service/upgrade", 2, 13, _members("server/upgrade", "server/flavor")),
+    Module("galera_service/upgrade", 2, 42, _members("server/upgrade", "server/flavor")),
     Module("galera_service/wordpress_installation", 3, 18, "services/wordpress/"),
     Module("galera_service/wordpress_site", 2, 8, f"{_WORDPRESS} components/load_balancer/config.py"),
     Module(
@@ -470,7 +470,7 @@ MODULES = (
     Module("rejoin_disk", 1, 34, "components/host/shell/reset.sh components/host/shell/survey.sh"),
     Module("server_checks", 6, 34, "client/server_ components/host/shell/survey.sh operations/doctor/"),
     Module("aged", 7, 30, "providers/swarm/node_certificates.py"),
-    Module("power_cut", 2, 13, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
+    Module("power_cut", 2, 11, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
     Module(
         "new_repository", 6, 19, "components/backup/ components/swarm_service.py components/service_spec.py"
     ),

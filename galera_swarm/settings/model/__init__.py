@@ -28,13 +28,15 @@ from galera_swarm.settings.model.service import Service
 from galera_swarm.settings.model.swarm import MOST_MANAGERS, Swarm
 from galera_swarm.settings.model.wordpress import WordPress
 from galera_swarm.settings.problems import Problem
-from providers.containers import OWN_PORT_OFFSET
 
 #: The buffer pool of a member on a server whose memory is not known (an unlisted flavor), in MB.
 FALLBACK_BUFFER_POOL_MB = 512
 
 #: The default buffer pool is a multiple of this, the size in which InnoDB grows it, in MB.
 BUFFER_POOL_STEP_MB = 128
+
+#: The distance from the clients' port to a member's own in a single-writer stack.
+OWN_PORT_OFFSET = 10000
 
 
 class StackConfig(Section):

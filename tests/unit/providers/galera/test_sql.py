@@ -11,6 +11,7 @@ from pymysql._auth import scramble_native_password
 from pymysql.constants import CLIENT
 
 from galera_swarm.services.agent_common.quoting import identifier
+from galera_swarm.settings.model import OWN_PORT_OFFSET
 from providers.galera import GaleraError, sql
 from providers.galera.sql import NoSqlError, SqlBusyError, SqlDeniedError, any_member, execute
 from providers.ssh import Completed, ConnectionLostError, Session, Target, UnreachableError
@@ -290,7 +291,7 @@ def listing(ports: str) -> FakeMember:
     [
         ("0.0.0.0:3306->3306/tcp\n", 3306, 3306),
         ("0.0.0.0:3306->3306/tcp\n", 13306, 3306),
-        (f"{BALANCER}0.0.0.0:13306->3306/tcp\n", 3306, 13306),
+        (f"{BALANCER}0.0.0.0:13306->3306/tcp\n", 3306, 3306 + OWN_PORT_OFFSET),
         (f"{BALANCER}0.0.0.0:13307->3306/tcp\n0.0.0.0:13306->3306/tcp\n", 13306, 13306),
         (BALANCER, 13306, 13306),
         ("", 3306, 3306),
