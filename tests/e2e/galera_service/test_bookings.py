@@ -15,14 +15,17 @@ from tests.faults.soak.bookings import Bookings
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 
-@pytest.fixture(scope="module", params=["today", "0.7.0"])
+@pytest.fixture(scope="module")
 def cluster(request: pytest.FixtureRequest) -> Iterator[Balancers]:
     with default_cluster(is_release=request.param == "0.7.0") as made:
         yield made
 
 
-@pytest.mark.parametrize("signal", ["TERM", "KILL"], ids=["handover", "failover"])
+@pytest.mark.parametrize(
+    ("cluster", "signal"), [("today", "TERM"), ("today", "KILL"), ("0.7.0", "TERM")], indirect=["cluster"]
+)
 def test_the_next_writer_meets_a_backlog(cluster: Balancers, signal: str) -> None:
+    """The fault of 0.7.0 needs a handover: after a kill, its sellers found nothing."""
     members, is_release = cluster.members, bool(cluster.files)
     members.bootstrap(*NUMBERS)
     members.await_lifelines(*NUMBERS)
