@@ -25,8 +25,10 @@ def series(damage: Damage) -> dict[str, str]:
     facts = FakeServer("db-1", {"db-1": damage}).run("sh", stdin="print_disks").stdout
     script = priority.program().rpartition("\ncase ")[0] + "\nas_metrics"
     done = subprocess.run(["bash", "-c", script], input=facts, capture_output=True, text=True, check=True)
-    memory = (line.split("=") for line in facts.splitlines() if line.startswith("Mem"))
-    rows = [*done.stdout.splitlines(), *(f"node_memory_{key}_bytes{{}} {value}" for key, value in memory)]
+    found = dict(line.partition("=")[::2] for line in facts.splitlines())
+    memory = {"MemTotal": found["memory"], "MemAvailable": found["available"]}
+    rows = done.stdout.splitlines()
+    rows += [f"node_memory_{key}_bytes{{}} {int(mib) << 20}" for key, mib in memory.items()]
     pairs = (row.replace("{", '{server="db-1",', 1).rsplit(" ", 1) for row in rows)
     return {name: f"{value}x20" for name, value in pairs} | {WRITTEN_AT: "0+60x20"}
 
