@@ -281,6 +281,8 @@ def test_ddl_on_a_table_that_was_read_keeps_the_snapshot(
     app("CREATE TABLE early (id INT PRIMARY KEY); CREATE TABLE late (id INT PRIMARY KEY)")
     with contextlib.ExitStack() as stack:
         reader, holder, control, sender = (stack.enter_context(session(cluster, 1)) for _ in range(4))
+        for made in (reader, holder, control):
+            made.query("SET wsrep_sync_wait = 0")
         tables = checksums.tables(control)
         open_snapshots({"galera-1": Sessions(reader=reader, holder=holder, control=control)}, sender)
         readings = checksums.read_rows(reader, [tables["`app`.`early`"], tables["`app`.`late`"]])
