@@ -223,7 +223,8 @@ def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release:
         # Old load balancers follow the writer from old members to new members.
         with Ledger(balancer_ports(outputs, "writer"), cluster.password, name="balanced") as balanced:
             ledger = take_over(stack)
-        cluster = Cluster.of(stack.outputs())
+        outputs = stack.outputs()  # monitoring has moved to HTTPS
+        cluster = Cluster.of(outputs)
         print(f"longest pause behind the load balancers: {balanced.longest_pause_seconds:.1f} s")
 
         assert scraped(outputs, watched_at) == samples
