@@ -195,12 +195,12 @@ class MemoryGuard:
         ended: list[Holder] = []
         refused: set[int] = set()
         while chosen := rules.to_end(memory, self._trend.rate, sessions, refused):
-            failed = self._session.kill([one.id for one in chosen])
-            ended += [one for one in chosen if one.id not in failed]
+            failed = self._session.kill([holder.id for holder in chosen])
+            ended += [holder for holder in chosen if holder.id not in failed]
             if not failed:
                 break
             refused |= failed
-            sessions = [replace(one, is_ending=True) if one in ended else one for one in sessions]
+            sessions = [replace(holder, is_ending=True) if holder in ended else holder for holder in sessions]
         if ended:
             self._ended_at, self._renewed_at, self._is_stale = self._clock(), float("-inf"), True
             self._record(ended)
@@ -208,13 +208,13 @@ class MemoryGuard:
     def _record(self, ended: Sequence[Holder]) -> None:
         """Name the account that held most, for `status` and for the alert SessionsEndedForMemory."""
         held: Counter[str] = Counter()
-        for one in ended:
-            held[one.account] += one.size
+        for holder in ended:
+            held[holder.account] += holder.size
         ((account, size),) = held.most_common(1)
         name = "".join(character if character.isprintable() else "?" for character in account)
         text = (
             f"{time.strftime('%F %T', time.gmtime())} UTC: Memory ran short. Ended"
-            f" {sum(one.account == account for one in ended)} session(s) of the account {name}"
+            f" {sum(holder.account == account for holder in ended)} session(s) of the account {name}"
             f" that had allocated about {size // MIB} MiB"
         )
         if len(held) > 1:

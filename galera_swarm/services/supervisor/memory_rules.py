@@ -107,21 +107,21 @@ def to_end(
       quarter of the reserve is enough, since the largest may already be ending);
     - those that the server has `refused` to kill, such as a replicated schema change.
     """
-    sessions = sorted((one for one in sessions if one.size >= MIB), key=lambda one: -one.size)
-    expected, total = expected_growth(memory, rate, sessions), sum(one.size for one in sessions)
+    sessions = sorted((holder for holder in sessions if holder.size >= MIB), key=lambda holder: -holder.size)
+    expected, total = expected_growth(memory, rate, sessions), sum(holder.size for holder in sessions)
     spare, reserve = memory.spare - expected, memory.reserve
     if spare >= 0 or total < max(reserve // 2, expected):
         return []
-    largest, freed = sessions[0].size, sum(one.size for one in sessions if one.is_ending)
+    largest, freed = sessions[0].size, sum(holder.size for holder in sessions if holder.is_ending)
     least = min(largest, reserve) // 4 if spare < -reserve // 2 else largest // 4
-    has_runaways = any(one.keeps_growing and one.size > _OUTGROWN for one in sessions)
+    has_runaways = any(holder.keeps_growing and holder.size > _OUTGROWN for holder in sessions)
     is_urgent = spare < -reserve // 4 or (has_runaways and largest < total // 2)
     chosen = []
-    for one in sessions:
-        is_needed = freed < max(reserve - spare, largest) or (is_urgent and one.keeps_growing)
-        if is_needed and one.size >= least and not one.is_ending and one.id not in refused:
-            chosen.append(one)
-            freed += one.size
+    for holder in sessions:
+        is_needed = freed < max(reserve - spare, largest) or (is_urgent and holder.keeps_growing)
+        if is_needed and holder.size >= least and not holder.is_ending and holder.id not in refused:
+            chosen.append(holder)
+            freed += holder.size
     return chosen
 
 
