@@ -7,7 +7,7 @@ The members' schemas and rows are compared with each other. A turn does what is 
 import math
 import os
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
 from functools import partial
@@ -18,6 +18,7 @@ from . import checksums
 from .barrier import BarrierError, Sessions, open_snapshots
 from .origin import Origins, has_lost_rows, only_writer
 from .repairer import Repairer
+from .repairs import tables_among
 from .report import REPORTED_FAILURES, ROWS_OF, BrokenDefiner, Compared, Repaired
 from .rows import RowCheck
 from .samples import Sample
@@ -214,7 +215,7 @@ class Comparer:
             lacking = [member for member, reading in seen.readings.items() if reading == checksums.ABSENT]
             repairer.observe(name, seen.groups, "" if name in known else origin.of_definition(name, lacking))
         repairer.forget(
-            [ROWS_OF + name for name in _tables(repairer.findings) if not has(schemas.tables, name)]
+            [ROWS_OF + name for name in tables_among(repairer.findings) if not has(schemas.tables, name)]
         )
         rows.follow(schemas.digests)
         if now >= self._recheck_due:
@@ -227,7 +228,7 @@ class Comparer:
     def _plan(self, samples: Mapping[str, Sample], touched: Sequence[str]) -> None:
         if self._rows and self._repairer:
             self._has_work = self._rows.plan(
-                self._schemas.tables, samples, touched, _tables(self._repairer.stale)
+                self._schemas.tables, samples, touched, tables_among(self._repairer.stale)
             )
 
     def _may_read(self) -> bool:
@@ -284,10 +285,6 @@ def _first(samples: Mapping[str, Sample]) -> str:
 
 def _layout(samples: Mapping[str, Sample]) -> dict[str, tuple[str, str, bool]]:
     return {name: (sample.id, sample.address, sample.is_writable) for name, sample in samples.items()}
-
-
-def _tables(objects: Iterable[str]) -> list[str]:
-    return [name.removeprefix(ROWS_OF) for name in objects if name.startswith(ROWS_OF)]
 
 
 def _most_work(objects: int) -> float:

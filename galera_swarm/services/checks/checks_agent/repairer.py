@@ -15,7 +15,7 @@ from pymysql import MySQLError
 from galera_swarm.services.agent_common.orders import CHECKS_TABLE, ORDERS_ROW, Orders
 
 from .origin import only_writer
-from .repairs import Copy, Finding, Groups, Resync, is_attributable, parse_repairs
+from .repairs import Copy, Finding, Groups, Resync, is_attributable, parse_repairs, tables_among
 from .report import ROWS_OF, Repaired
 from .samples import Sample
 from .sql import Connection, load, rows, store
@@ -137,8 +137,7 @@ class Repairer:
 
     def _step(self, samples: Mapping[str, Sample], session: Connection, connect: Connect) -> list[str]:
         state, writer = self._state, self._writer
-        tables = [name for name in state.findings if name.startswith(ROWS_OF)]
-        copyable = [name for name in tables if can_copy(session, name.removeprefix(ROWS_OF))]
+        copyable = [ROWS_OF + table for table in tables_among(state.findings) if can_copy(session, table)]
         match state.next_step(list(samples), writer, copyable):
             case Copy(name, members):
                 self.stale.add(name)
@@ -174,7 +173,7 @@ class Repairer:
         return self._needs_backup(samples) or self._has_expired()
 
     def _needs_backup(self, samples: Mapping[str, Sample]) -> bool:
-        """A backup waits until all members are right, since it may be taken from any."""
+        """A backup waits until all members are right, so that it need not use the writer."""
         return self._state.needs_backup and not samples.keys() & {*self._state.wrong}
 
     def _has_expired(self) -> bool:

@@ -4,7 +4,7 @@ An object is named as in the report, such as "view `shop`.`sales`". Its groups a
 """
 
 import json
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import asdict, dataclass, field
 
 from .report import ROWS_OF, Repaired, from_known_keys
@@ -111,6 +111,11 @@ class Repairs:
 
     def _is_right(self, member: str) -> bool:
         return all(member in finding.right for finding in self.findings.values())
+
+
+def tables_among(objects: Iterable[str]) -> list[str]:
+    """Return the tables whose rows are among these objects."""
+    return [name.removeprefix(ROWS_OF) for name in objects if name.startswith(ROWS_OF)]
 
 
 def is_attributable(name: str, groups: Groups, writer: str) -> bool:
