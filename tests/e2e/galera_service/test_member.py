@@ -47,6 +47,8 @@ def test_health_and_stop(members: Members) -> None:
     members.start(1)
     members.parked(1, "no data")
     assert health(members, 1) == (0, "parked")
+    # The supervisor starts beside the election, and a refused check counts as down too.
+    eventually("the health port", lambda: lb(members, 1)[0] != 0)
     assert lb(members, 1) == (503, "parked")
     assert members.stop(1) < 30, "a parked member has nothing to finish"
     members.start(1, permit="permit-1")
