@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, cast
 
+from galera_swarm.services.agent_common.login import ALLOW_DDL
 from providers.containers import OWN_PORT_OFFSET
 from providers.galera.errors import GaleraError
 from providers.galera.tls_files import verified_by
@@ -140,7 +141,7 @@ def _client(
         charset="utf8mb4",
         autocommit=None,
         # Otherwise no read would return during a schema change, or from a member that a dump has locked.
-        init_command="SET wsrep_sync_wait = 0",
+        init_command=f"SET wsrep_sync_wait = 0 {ALLOW_DDL}",
         defer_connect=True,
         connect_timeout=10,
         client_flag=CLIENT.MULTI_STATEMENTS if for_scripts else 0,

@@ -16,6 +16,8 @@ PATIENCE_SECONDS = 30
 """For an answer that has to come; the machine may be busy."""
 MEMBER_NAME = "SET STATEMENT wsrep_sync_wait = 0 FOR SELECT @@wsrep_node_name"
 """Also answered by a member that applies nothing."""
+AS_ON_THE_WRITER = "/*M! SET wsrep_OSU_method = TOI */"
+"""Lets root prepare a test with DDL on any member."""
 
 
 @dataclass(frozen=True)
@@ -76,6 +78,7 @@ def connect(
         read_timeout=seconds,
         write_timeout=seconds,
         autocommit=True,
+        init_command=AS_ON_THE_WRITER if user == "root" else None,
     )
 
 

@@ -15,7 +15,7 @@ from galera_swarm.services.agent_common.masking import printable
 _EXEMPT = (
     "event_scheduler|read_only|require_secure_transport|proxy_protocol_networks|replicate_.*|gtid_.*_(pos|state)"
     "|wsrep_(auto_increment_control|desync|reject_queries|gtid_domain_id|provider_.*|start_position|sync_wait)"
-    "|slave_(net_timeout|transaction_retries)"
+    "|wsrep_osu_method|slave_(net_timeout|transaction_retries)"
     "|auto_increment_(increment|offset)|innodb_.*_(now|abort)|innodb_monitor_.*|innodb_ft_aux_table"
 )
 #: Prints the member's options for `client.accounts.administer`. The last of a name wins, as in the server.
@@ -25,14 +25,15 @@ OPTIONS = (
 )
 #: Selects rows of kind, name and value. The value has four words: is text, has an option, hex value, hex
 #: default. A member that a client has locked runs one more applier thread, which is not a user's change.
-#: Nor is the statement that each member puts before the user's init_connect.
+#: Nor are the statements that each member puts before the user's init_connect and init_slave.
 READ = f"""
 SELECT 'variable', LOWER(variable_name), CONCAT_WS(' ', variable_type = 'VARCHAR',
         command_line_argument IS NOT NULL, HEX(COALESCE(global_value, '')), HEX(COALESCE(default_value, '')))
     FROM information_schema.system_variables WHERE global_value_origin = 'SQL'
     AND variable_name NOT REGEXP '^({_EXEMPT})$'
     AND NOT (variable_name = 'wsrep_slave_threads' AND {IS_LOCKED})
-    AND NOT (variable_name = 'init_connect' AND global_value LIKE 'SET wsrep_sync_wait = IF(USER()%');
+    AND NOT (variable_name = 'init_connect' AND global_value LIKE 'SET wsrep_sync_wait = IF(USER()%')
+    AND NOT (variable_name = 'init_slave' AND global_value LIKE 'SET wsrep_OSU_method = TOI%');
 """  # noqa: S608 - constants
 #: The server lists these variables as having no option, although they have one.
 _UNLISTED = (

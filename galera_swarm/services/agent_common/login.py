@@ -14,6 +14,9 @@ SESSION = (
     "SET SESSION sql_mode = '', time_zone = '+00:00', sql_safe_updates = 0, sql_big_selects = 1,"
     " sql_select_limit = 18446744073709551615, completion_type = 0"
 )
+#: Lets one of our sessions run DDL on a read-only member (services/supervisor/osu_method.sql). It follows
+#: another assignment.
+ALLOW_DDL = "/*M! , wsrep_OSU_method = TOI */"
 T = TypeVar("T")
 
 

@@ -9,7 +9,7 @@ from typing import Any
 
 import pymysql
 
-from galera_swarm.services.agent_common.login import AGENT_USER, SESSION, is_from_server, log_in
+from galera_swarm.services.agent_common.login import AGENT_USER, ALLOW_DDL, SESSION, is_from_server, log_in
 
 
 def forget_tls_errors() -> None:
@@ -60,7 +60,7 @@ def open_session(
     """
     context = _tls_context(authority, verify_flags)
     if user == AGENT_USER:  # An agent must not hang on a member that applies nothing.
-        settings = [*settings, "wsrep_sync_wait = 0"]
+        settings = [*settings, f"wsrep_sync_wait = 0 {ALLOW_DDL}"]
     options |= {"unix_socket": str(address)} if isinstance(address, Path) else {"port": address[1]}
     options |= {"ssl": context} if authority else {"ssl_disabled": True}
     options |= {"read_timeout": seconds, "write_timeout": seconds, "autocommit": True}

@@ -152,7 +152,7 @@ class WriterRole:
     def _open(self) -> bool:
         is_open = not self._policy.is_enforced or self._server.accept_writes()
         if is_open:
-            self._server.close_read_only_sessions()
+            self._server.close_read_only_sessions(self._balancers.host_patterns())
         return is_open
 
     def _follow_read_only(self) -> None:

@@ -19,6 +19,8 @@ from galera_swarm.services.supervisor.sessions import APPLICATIONS, REPLICAS, fr
 from galera_swarm.services.supervisor.sql import DIRTY_READS, Session, SqlError, is_refusal
 
 _CURRENT_READS = "wsrep_sync_wait = 1, wsrep_dirty_reads = OFF"
+#: Only MariaDB runs what is in this comment.
+_FOLLOW_READ_ONLY = f"/*M! {Path(__file__).with_name('osu_method.sql').read_text('utf-8')} */"
 #: Sessions that may hold a lock for which `read_only` waits. The account mysql runs an SST.
 _MAY_WRITE = (
     f"id <> CONNECTION_ID() AND NOT {REPLICAS}"
@@ -147,6 +149,7 @@ class Server:
         try:
             with self._setting("wsrep_on = OFF, lock_wait_timeout = 1", "wsrep_on = ON"):
                 self._session.rows(f"SET GLOBAL read_only = {value}")
+                self._session.rows(_FOLLOW_READ_ONLY)
             if self._is_running(self._rejecting_run):
                 self._session.rows("SET GLOBAL wsrep_reject_queries = NONE")
         except SqlError as exc:
@@ -157,10 +160,16 @@ class Server:
         self._errors.succeeded()
         return True
 
-    def close_read_only_sessions(self) -> None:
-        """Those that began on a read-only server can never run DDL (`init_file_option` in flavor.sh)."""
+    def close_read_only_sessions(self, balancers: Sequence[str]) -> None:
+        """Those that began on a read-only server can never run DDL (`init_file_option` in flavor.sh).
+
+        Our commands log in as root on the member's own port, and choose their method themselves.
+        """
         with suppress(SqlError):
-            ordinary = f"{APPLICATIONS} AND user NOT IN ('root', 'swarm_monitoring')"
+            ordinary = (
+                f"{APPLICATIONS} AND user <> 'swarm_monitoring'"
+                f" AND (user <> 'root' OR {from_hosts(balancers)})"
+            )
             if found := sessions.find(self._session, ordinary):
                 self._close_later(f"id IN ({', '.join(map(str, found))})")
 

@@ -7,14 +7,20 @@ from typing import Any
 
 import pymysql
 
-from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT, SESSION, is_from_server
+from galera_swarm.services.agent_common.login import (
+    AGENT_USER,
+    ALLOW_DDL,
+    EXTRA_PORT,
+    SESSION,
+    is_from_server,
+)
 from galera_swarm.services.agent_common.session import forget_tls_errors
 
 SqlError = pymysql.MySQLError
 #: These let a session work on a member that applies nothing, or has no quorum.
 DIRTY_READS = "wsrep_sync_wait = 0, wsrep_dirty_reads = ON"
 #: InnoDB lists its transactions in the system's time zone.
-_SETTINGS = f"{SESSION}, {DIRTY_READS}, time_zone = SYSTEM, wait_timeout = 31536000"
+_SETTINGS = f"{SESSION}, {DIRTY_READS}, time_zone = SYSTEM, wait_timeout = 31536000 {ALLOW_DDL}"
 _LACKS_PRIVILEGE = 1227
 
 

@@ -18,11 +18,12 @@ from components.dead_peers import MEMBER_SYSCTLS
 from components.galera.member_files import CAPABILITIES
 from components.galera.python_volume import PYTHON_VOLUME
 from components.galera.timeouts import galera_environment
+from galera_swarm.services.agent_common.login import ALLOW_DDL
 from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
 from providers.backup.tools import python_command
 from tests.e2e.cloud import alone, build_image
-from tests.e2e.ledger import Connection
+from tests.e2e.ledger import AS_ON_THE_WRITER, Connection
 from tests.member_scripts import program_dir
 
 SERVICE = Path(__file__).parents[3] / "galera_swarm" / "services" / "galera"
@@ -259,7 +260,7 @@ class Members:
             user="root",
             password=self.password.encode(),
             autocommit=True,
-            init_command="SET wsrep_sync_wait = 0",
+            init_command=f"SET wsrep_sync_wait = 0 {ALLOW_DDL}",
             connect_timeout=seconds,
             read_timeout=seconds,
             write_timeout=seconds,
@@ -278,6 +279,7 @@ class Members:
         Poll without `check` while a member turns read-only: it closes the sessions that are logging in.
         """
         program = "$(command -v mariadb || command -v mysql) --socket=/run/mysqld/mysqld.sock"
+        program += f" --init-command='{AS_ON_THE_WRITER}'"
         client = f'MYSQL_PWD="$(cat /run/secrets/galera_root_password)" {program} -uroot -NBe "{statement}"'
         return self.inside(n, client, check)
 

@@ -59,6 +59,11 @@ def write(pair: Members, user: str) -> None:
         session.rows("INSERT INTO shop.orders VALUES ()")
 
 
+def define(pair: Members, user: str) -> None:
+    with login(pair, user).connect(60) as session:
+        session.rows("CREATE OR REPLACE PROCEDURE shop.made() DO 0")
+
+
 def assert_only_agents_write(pair: Members) -> None:
     await_answer(pair, ROLES, "0")
     await_answer(pair, MARKED, "root,standby")
@@ -66,6 +71,8 @@ def assert_only_agents_write(pair: Members) -> None:
     for user in ("root", "standby"):
         with pytest.raises(SqlError, match="read-only"):
             write(pair, user)
+        with pytest.raises(SqlError, match="Galera replication not supported"):
+            define(pair, user)
 
 
 def assert_opens(pair: Members) -> None:
@@ -74,6 +81,7 @@ def assert_opens(pair: Members) -> None:
     for n in (1, 2):
         eventually("open", lambda n=n: "read-only" not in pair.inside(n, "ls /dev/shm/galera-swarm"))  # type: ignore[misc]
     write(pair, "standby")
+    define(pair, "standby")
     for user in ("root", "standby", AGENT_USER):
         assert "ALL PRIVILEGES" in pair.root_client(2, f"SHOW GRANTS FOR {user}")
 

@@ -41,6 +41,8 @@ def cluster(lasting: Members) -> Iterator[Balancers]:
         "CREATE TABLE app.visits (id SERIAL PRIMARY KEY, member VARCHAR(20))",
         "CREATE PROCEDURE app.kept() DO 0",
         "GRANT ALL ON app.* TO app IDENTIFIED BY 'word'",
+        "GRANT ALL ON app.* TO support IDENTIFIED BY 'word'",
+        "GRANT CONNECTION ADMIN ON *.* TO support",
     ):
         lasting.sql(1, statement)
     with closing(Balancers(lasting, lasting.scratch)) as made:
@@ -65,8 +67,18 @@ def writer(cluster: Balancers, members: Members) -> int:
     return number
 
 
-def session(endpoint: Endpoint, seconds: int = 30) -> Any:
-    return connect(endpoint, "word", "app", user="app", seconds=seconds)
+def session(endpoint: Endpoint, seconds: int = 30, user: str = "app") -> Any:
+    return connect(endpoint, "word", "app", user=user, seconds=seconds)
+
+
+def reset(client: Any) -> None:
+    """Do what a pool does with a connection that it gets back."""
+    client._execute_command(COM_RESET_CONNECTION, b"")
+    client._read_ok_packet()
+
+
+def objects(members: Members) -> list[object]:
+    return [members.sql(n, f"SET STATEMENT wsrep_sync_wait = 1 FOR {OBJECTS}") for n in ALL]
 
 
 def own_port(members: Members, n: int) -> Endpoint:
@@ -114,6 +126,7 @@ def test_ids_are_consecutive_and_only_the_writer_accepts_rows(
 
 
 @pytest.mark.usefixtures("writer")
+@pytest.mark.parametrize(("user", "is_reset"), [("app", False), ("app", True), ("support", False)])
 @pytest.mark.parametrize(
     ("statement", "error"),
     [
@@ -127,15 +140,15 @@ def test_ids_are_consecutive_and_only_the_writer_accepts_rows(
     ],
 )
 def test_a_statement_that_the_reader_port_refuses_changes_no_member(
-    cluster: Balancers, members: Members, statement: str, error: int
+    cluster: Balancers, members: Members, statement: str, error: int, user: str, is_reset: bool
 ) -> None:
-    def objects() -> list[object]:
-        return [members.sql(n, f"SET STATEMENT wsrep_sync_wait = 1 FOR {OBJECTS}") for n in ALL]
-
-    before = objects()
-    with session(replace(cluster.endpoints[0], port=6447)) as reader, pytest.raises(pymysql.Error) as refusal:
-        reader.query(statement)
-    assert (refusal.value.args[0], objects()) == (error, before)
+    before = objects(members)
+    with session(replace(cluster.endpoints[0], port=6447), user=user) as reader:
+        if is_reset:
+            reset(reader)
+        with pytest.raises(pymysql.Error) as refusal:
+            reader.query(statement)
+    assert (refusal.value.args[0], objects(members)) == (error, before)
 
 
 @pytest.mark.usefixtures("writer")
@@ -151,8 +164,7 @@ def test_a_reader_sees_each_write_after_its_pool_has_reset_it(cluster: Balancers
     (port,) = cluster.endpoints
     with session(port) as client, session(replace(port, port=6447)) as reader:
         client.query("CREATE TABLE batch SELECT seq AS id, 0 AS n FROM seq_1_to_2000")
-        reader._execute_command(COM_RESET_CONNECTION, b"")
-        reader._read_ok_packet()
+        reset(reader)
         client.query("UPDATE batch SET n = 1")
         assert rows(reader, "SELECT MIN(n) FROM batch") == [(1,)]
 
@@ -176,12 +188,20 @@ def test_a_handover_moves_the_writes_and_the_events(
     members.sql(others(writer)[0], "SET GLOBAL event_scheduler = ON")
     eventually("an event on the writer", lambda: runs_events(writer))
     readers = {n: session(own_port(members, n)) for n in others(writer)}
+    administrators = {}
+    for n in others(writer):
+        with cluster.only_reader(n):
+            administrators[n] = connect(replace(cluster.endpoints[0], port=6447), members.password)
     with taken_out(members, writer):
         eventually("another writer", lambda: cluster.agreed() != f"galera-{writer}")
         successor = int(cluster.agreed().removeprefix("galera-"))
         assert accepting(members) == [successor]
+        with session(cluster.endpoints[0]) as client:
+            reset(client)
+            client.query("CREATE OR REPLACE PROCEDURE kept() DO 0")
         eventually("an event on the next writer", lambda: runs_events(successor))
         eventually("the end of its read-only session", lambda: not is_alive(readers[successor]))
+        eventually("the end of root's", lambda: not is_alive(administrators[successor]))
         forget_tls_errors()
         (other,) = set(readers) - {successor}
         assert rows(readers[other], "SELECT @@wsrep_node_name") == [(f"galera-{other}",)]

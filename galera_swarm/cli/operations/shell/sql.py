@@ -32,12 +32,10 @@ from galera_swarm.cli.operations.shell.ssh import is_interactive
 from providers.containers import require_container
 from providers.ssh import SshError, UnreachableError
 
-#: Runs in the container with the client's options as arguments. The login file is unlinked at once. Without
-#: the scripts' init-command, reads see all earlier commits, as those of any client do.
+#: Runs in the container with the client's options as arguments. The login file is unlinked at once.
 _LOGIN = """
 . /opt/galera-swarm/member.sh && . /opt/galera-swarm/server.sh && login=$(mktemp "$run_dir/login.XXXXXXXX") &&
-    client_config "$login" root "$secrets_dir/galera_root_password" &&
-    sed -i /^init-command=/d "$login" && exec 9<"$login" || exit
+    client_config "$login" root "$secrets_dir/galera_root_password" && exec 9<"$login" || exit
 rm -f "$login"
 export MYSQL_HISTFILE=/dev/null LC_ALL=C.UTF-8
 set -- "$(program mariadb mysql)" --defaults-file=/dev/fd/9 --default-character-set=utf8mb4 --comments "$@"
@@ -50,6 +48,9 @@ decompress() {{ echo '-- MySQL dump '; }}
 set -o pipefail
 adapt_dump - | "$@"
 """
+#: `--member` may name a read-only member. This replaces the scripts' init-command, so reads see all earlier
+#: commits, as those of any client do.
+_ALLOW_DDL = "--init-command=SET wsrep_OSU_method = TOI"
 _MYSQL_DUMP = re.compile(rb"(.*\n){0,8}-- MySQL dump ")
 #: A script is read whole before the client starts, unless it is longer than this or pauses for this long.
 _KNOWN_BYTES, _KNOWN_SECONDS = 1 << 20, 0.5
@@ -80,7 +81,7 @@ def _run_client(host: Host, chosen: Member, statement: str | None, given: Sequen
         program = f'exec docker exec -{"it" if terminal else "i"} "$c" {shlex.join(words)}'
         return host.openssh(f"{require_container(chosen.service)}; {program}", terminal=terminal)
 
-    options = ["--max-allowed-packet=1G", "--local-infile=1", *given]
+    options = ["--max-allowed-packet=1G", "--local-infile=1", _ALLOW_DDL, *given]
     batch = _Batch(in_member)
     if statement is not None:
         status = batch.run(io.BufferedReader(io.BytesIO(os.fsencode(statement))), options)

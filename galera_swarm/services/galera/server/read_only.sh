@@ -32,6 +32,9 @@ read_only_option() {
     printf -- --read-only=ON
 }
 
+# Prints the statement that follows each change of read_only.
+osu_method_statement() { cat "$program_dir/galera_swarm/services/supervisor/osu_method.sql"; }
+
 # Runs in the background, and keeps the server in line with the table. A new epoch means a new server process.
 read_only_loop() {
     local result checked_epoch="" due=0 was_primary="" interval=0.2
@@ -84,6 +87,7 @@ refuse_writes() {
 		        END FOR;
 		        SET GLOBAL read_only = ON;
 		    END IF;
+		    $(osu_method_statement);
 		    INSERT IGNORE INTO mysql.galera_swarm_read_only VALUES (CONCAT('member ', @@wsrep_node_name), '');
 		    $(replace_role)
 		END //
@@ -99,6 +103,7 @@ accept_writes() {
 		BEGIN NOT ATOMIC
 		    DECLARE CONTINUE HANDLER FOR 1141 BEGIN END; -- another member was faster
 		    IF $is_ours THEN SET GLOBAL read_only = OFF; END IF;
+		    $(osu_method_statement);
 		    $(replace_role)
 		    $(for_each_account "$demoted")
 		        EXECUTE IMMEDIATE CONCAT('GRANT READ_ONLY ADMIN ON *.* TO ', cursor_row.account);
@@ -149,7 +154,7 @@ as_local_root() {
     client=$(program mariadb mysql) && client_config "$login" root "$secrets_dir/galera_root_password" || return 1
     monitor_options >>"$login"
     output=$(as_mysql timeout 30 "$client" --defaults-file="$login" --host=localhost --connect-timeout=2 --default-character-set=utf8mb4 \
-        --delimiter=// --init-command="SET sql_mode = '', lock_wait_timeout = 3, wsrep_sync_wait = 0" 2>&1) && rm -f "$login" && return
+        --delimiter=// --init-command="SET sql_mode = '', lock_wait_timeout = 3, wsrep_sync_wait = 0, wsrep_OSU_method = TOI" 2>&1) && rm -f "$login" && return
     rm -f "$login"
     say "Cannot switch read_only: ${output##*$'\n'}"
     return 1

@@ -146,7 +146,8 @@ link_log_directories() {
 # Writes an option file for a client, which keeps the password out of argument lists. While the server is
 # nearly full, crowded_file redirects clients to the extra port. There root replaces mysql, which can log in
 # only on the socket. The later option wins. Our scripts ask about this member, above all when it applies
-# nothing, so their reads do not wait for it to catch up. The agents' account needs TLS even on the socket.
+# nothing, so their reads do not wait for it to catch up. Their DDL runs on a read-only member too. The agents'
+# account needs TLS even on the socket.
 client_config() { # FILE USER PASSWORD_FILE [OPTIONS]
     local password before="" after=""
     [[ $2 != galera_swarm_agent ]] || after=${GALERA_TLS_CLIENTS:+ssl}
@@ -157,7 +158,7 @@ client_config() { # FILE USER PASSWORD_FILE [OPTIONS]
     password=$(noted "$3")
     password=${password//\\/\\\\} password=${password//\"/\\\"}
     # From 11.4 on, clients would verify the certificate, needlessly on a local socket.
-    (umask 077 && printf '%s\n' '[mysql]' 'init-command=SET wsrep_sync_wait = 0' \
+    (umask 077 && printf '%s\n' '[mysql]' 'init-command=SET wsrep_sync_wait = 0 /*M! , wsrep_OSU_method = TOI */' \
         '[client]' ${4:+"$4"} ${before:+"$before"} "user=$2" "password=\"$password\"" "socket=$socket" \
         "${GALERA_TLS_CLIENTS:+disable-ssl-verify-server-cert}" ${after:+"$after"} >"$1") && chown mysql: "$1"
 }

@@ -88,7 +88,7 @@ class FakeServer(Server):
     def stay_read_only(self) -> None:
         self.is_writable = False
 
-    def close_read_only_sessions(self) -> None:
+    def close_read_only_sessions(self, _balancers) -> None:
         pass
 
     def allow_local_reads(self) -> None:

@@ -109,8 +109,9 @@ def test_a_statement_that_timed_out_may_have_made_it_writable() -> None:
 def test_read_only_is_switched_without_galera() -> None:
     it = Watched()
     it.server.stay_read_only()
-    before, switch, after = it.session.statements
+    before, switch, method, after = it.session.statements
     assert "wsrep_on = OFF" in before
+    assert "SET GLOBAL wsrep_OSU_method" in method
     assert (switch, after) == ("SET GLOBAL read_only = ON", "SET SESSION wsrep_on = ON")
 
 
@@ -156,7 +157,7 @@ def test_a_lasting_refusal_is_logged_once(capfd: pytest.CaptureFixture[str]) -> 
 def test_sessions_that_began_read_only_are_closed(found: Rows, closed: list[str]) -> None:
     it = Watched()
     it.found = found
-    it.server.close_read_only_sessions()
+    it.server.close_read_only_sessions([])
     assert it.closed == closed
 
 
