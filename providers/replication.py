@@ -36,8 +36,6 @@ class AgentReport(Report):
     """An agent's report, or state `absent` with the reason."""
 
     server: str
-    protocol: int = 0
-    """The version of the agent's command line; 0.3.0 reports none."""
 
     @property
     def progress(self) -> str:

@@ -28,13 +28,6 @@ _STARTUP_NOISE = re.compile(r"\d{4}-\d\d-\d\d +\d+:\d\d:\d\d \d+ \[(Note|Warning
 _LOST_SECONDS = 300.0
 #: The jobs and queries that can read the repository of `backup.restoreFrom`.
 _OF_SOURCE = re.compile(r"backups|windows|plan|fetch|find|(restore_)?uploads|extract-\w+")
-#: The reason that replaces an agent's KeyError, with which it answers an unknown query or job.
-OUTDATED = "it is of an earlier release; `galera-swarm up` updates it"
-
-
-def _reason(done: Completed) -> str:
-    stderr = done.stderr.strip()
-    return OUTDATED if stderr.rpartition("\n")[2].startswith("KeyError") else stderr or done.reason()
 
 
 def print_progress(text: str) -> None:
@@ -72,7 +65,7 @@ class Agent:
         """Run a query. Raises OperationError with the agent's reason, or SshError."""
         done = self._do("ask", question, *args)
         if not done.ok:
-            message = f"the agent of {self.member} on {self.server}: {_reason(done)}"
+            message = f"the agent of {self.member} on {self.server}: {done.stderr.strip() or done.reason()}"
             raise OperationError(printable(message))
         return done.stdout.strip()
 
@@ -104,7 +97,6 @@ class Agent:
             if state == "0":
                 return missing
             if state != "running":
-                last = OUTDATED if last.startswith(f"KeyError: '{job}") else last
                 message = f"the agent of {self.member} failed: {last or done.reason()}"
                 raise OperationError(printable(message))
         message = (

@@ -34,7 +34,7 @@ def request_archiving(agents: list[Agent]) -> str:
 def _archiver(agents: list[Agent]) -> Agent:
     """Return the agent that archives, whose member need not be Synced. Raises OperationError."""
     name = ""
-    with suppress(OperationError):  # agents of earlier releases do not know the question
+    with suppress(OperationError):  # `restore` also serves agents up to 0.5.0, which lack the question
         name = ask_any(agents, "archiver")
     return next((agent for agent in agents if agent.member == name), None) or active_agent(agents)
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import NamedTuple
 
-from galera_swarm.cli.operations.backup.agents import OUTDATED, Agent, ask_any, print_progress
+from galera_swarm.cli.operations.backup.agents import Agent, ask_any, print_progress
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.services.agent_common.masking import printable
 from galera_swarm.workstation.terminal.layout import Table
@@ -63,13 +63,8 @@ def unreplicated(agents: list[Agent]) -> list[Unreplicated]:
 
 
 def listed(agents: list[Agent]) -> str:
-    """Return the text for `stored`. Agents of earlier releases lack the query `windows`."""
-    try:
-        return ask_any(agents, "windows")
-    except OperationError as exc:
-        if OUTDATED not in str(exc):
-            raise
-        return ask_any(agents, "backups")
+    """Return the text for `stored`."""
+    return ask_any(agents, "windows")
 
 
 def not_backed_up(tables: Sequence[Unreplicated]) -> str:

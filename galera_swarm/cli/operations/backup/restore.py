@@ -177,7 +177,10 @@ def _settle(agents: Sequence[Agent]) -> None:
 
 
 def _check_space(states: States, first: str, size: int) -> None:
-    """Check that the other members can hold the restored data beside their own. Old agents report none."""
+    """Check that the other members can hold the restored data beside their own.
+
+    The agents of 0.2.0, which `restore` still serves, report no free space.
+    """
     for member, state in states.items():
         if member != first and "free" in state:
             _require(member, int(state["free"]), size * 11 // 10)

@@ -54,15 +54,10 @@ class Agents:
         return Patience(_TAKEOVER_SECONDS).until(poll, who="replication", gives_up=give_up)
 
     def required(self) -> AgentReport:
-        """Return the report like `holder`, for commands that need an agent of this release."""
-        report = self.holder()
-        if report and report.protocol:
+        """Return the report like `holder`, but raise OperationError if there are no agents."""
+        if report := self.holder():
             return report
-        message = (
-            "the replication agents are from an earlier release; run `galera-swarm up` first"
-            if report
-            else "the stack does not replicate from another server: database.replicateFrom is not deployed"
-        )
+        message = "the stack does not replicate from another server: database.replicateFrom is not deployed"
         raise OperationError(message)
 
     def run(self, holder: AgentReport, *arguments: str) -> int:

@@ -6,16 +6,6 @@ import pytest
 
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.replication import cutover
-from galera_swarm.cli.operations.replication.agents import Agents
-from galera_swarm.services.replication.replication_agent.report import Report
-from providers.replication import AgentReport
-
-
-def test_an_agent_of_an_earlier_release_needs_a_deployment() -> None:
-    current = AgentReport(server="db-1", state="following", protocol=Report(state="following").protocol)
-    assert Agents.required(MagicMock(holder=lambda: current)) == current
-    with pytest.raises(OperationError, match="run `galera-swarm up` first"):
-        Agents.required(MagicMock(holder=lambda: AgentReport(server="db-1", state="following")))
 
 
 def open_cluster(
