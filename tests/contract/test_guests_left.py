@@ -3,7 +3,6 @@
 import json
 import re
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -103,48 +102,20 @@ def test_an_order_of_other_names_is_not_ours(cloud: RunningCloud, state: list[st
     assert left(STACK) == []
 
 
-@pytest.fixture
-def config_file(cloud: RunningCloud, tmp_path: Path) -> Path:
-    """Return a config whose key only another backend can decrypt."""
-    cloud_section = {"endpoint": cloud.url, "username": USERNAME, "apiKey": {"secure": "v1:sealed"}}
-    sections = {"cloud": cloud_section, "servers": {"domain": "example.com"}}
-    file = tmp_path / f"Pulumi.{STACK}.yaml"
-    file.write_text(
-        json.dumps({"config": {f"galera-swarm:{name}": section for name, section in sections.items()}})
-    )
-    return file
-
-
-def begin(file: Path) -> int:
-    return command.main(["begin", "--stack", STACK, "--config-file", str(file)])
-
-
-def test_without_a_state_the_account_is_queried_without_pulumi(
-    cloud: RunningCloud,
-    config_file: Path,
-    monkeypatch: pytest.MonkeyPatch,
-    capsys: pytest.CaptureFixture[str],
+@pytest.mark.parametrize(
+    ("words", "problem"),
+    [
+        (["--stack", STACK], "Missing argument"),
+        (["left", "--stack", ""], "set but empty"),
+        (["left", "--stack", STACK, "--stack", "other"], "given twice"),
+        (["left", "--stak", STACK], "did you mean --stack?"),
+    ],
+)
+def test_a_bad_command_line_is_no_all_clear(
+    state: list[str], capsys: pytest.CaptureFixture[str], words: list[str], problem: str
 ) -> None:
-    monkeypatch.setattr(
-        "galera_swarm.cli.client.stack.pulumi", lambda *_: pytest.fail("the engine does not know the stack")
-    )
-    monkeypatch.setenv("SL_API_KEY", API_KEY)
-    assert begin(config_file) == 0
-    ours = guests().create(guest_props(cloud)).id
-    assert begin(config_file) == command.LEFT
-    shown = capsys.readouterr().out
-    assert f"db-1.example.com (id {ours})" in shown
-    assert "galera-swarm up" not in shown
-
-
-def test_before_a_state_no_credentials_and_no_config_are_no_all_clear(
-    config_file: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.delenv("SL_API_KEY", raising=False)
-    assert begin(config_file) == 1
-    assert "set apiKey (or SL_API_KEY)" in capsys.readouterr().err
-    assert begin(config_file.with_name("none.yaml")) == 1
-    assert "cannot be read" in capsys.readouterr().err
+    assert command.main(words) == command.BAD_USAGE
+    assert problem in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(

@@ -5,14 +5,12 @@ server, or an order that will still deliver one, which `pulumi destroy` does not
 """
 
 import os
-from collections.abc import Collection, Mapping, Sequence
-from pathlib import Path
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from galera_swarm.cli.client.stack import DeployedStack
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.settings.model.servers import Servers
-from galera_swarm.settings.stack_file import StackFileError, plain_sections
 from providers.softlayer.client import Api, connect
 from providers.softlayer.credentials import from_config
 from providers.softlayer.errors import CloudError
@@ -41,23 +39,7 @@ def left(stack: str, config: Sequence[str] = (), environment: Mapping[str, str] 
     known = {
         str(resource.get("id")) for resource in deployed.resources() if resource.get("type") == GUEST_TYPE
     }
-    return _found(stack, deployed.config(config), known)
-
-
-def before_a_state(stack: str, config: Path) -> list[str]:
-    """Return the same as `left` for a stack without a state, whose secrets cannot be decrypted.
-
-    Raises OperationError when the file names no API endpoint, when the API does not answer, or when the
-    credentials are neither in plain text nor in the environment.
-    """
-    try:
-        sections = plain_sections(config)
-    except StackFileError as exc:
-        raise OperationError(str(exc)) from exc
-    return _found(stack, sections, ())
-
-
-def _found(stack: str, sections: Mapping[str, Mapping[str, Any]], known: Collection[str]) -> list[str]:
+    sections = deployed.config(config)
     try:
         api = _api(stack, sections.get("cloud") or {})
         traces = traces_of(api, mark_of(stack), _names(stack, sections.get("servers") or {}), known)
