@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Final
 
-from galera_swarm.settings.pasted_text import LOST
-
+#: The engine puts it in place of a byte that is not valid UTF-8.
+_LOST: Final = "\ufffd"
 #: MariaDB reads lines in pieces of this many bytes: the rest of a longer one would count as a line of its
 #: own.
 LONGEST_LINE_BYTES: Final = 4000
@@ -241,7 +241,7 @@ def _option_fault(option: Option) -> str | None:
         )
     if _YES.fullmatch(value) and option.name.lower().replace("-", "_") not in _NAMES_A_FILE:
         return f"would switch {option.name} off, since MariaDB does not know this word: write ON"
-    if LOST in value.partition("#")[0]:
+    if _LOST in value.partition("#")[0]:
         return f"has a corrupted character in the value of {option.name}, because its file was not in UTF-8"
     return None
 

@@ -32,7 +32,7 @@ from galera_swarm.workstation.checkout import (
     stack_config,
 )
 from galera_swarm.workstation.proxies import proxy_variables
-from galera_swarm.workstation.stack_endpoint import endpoint_of, lists_servers
+from galera_swarm.workstation.stack_endpoint import endpoint_of, has_salt, lists_servers
 
 OVERRIDE = "GALERA_SWARM_BACKEND"
 #: For a run that destroys a whole stack: an unreachable server need not leave the swarm gracefully. The
@@ -112,9 +112,8 @@ def _is_new(stack: str) -> bool:
     file, name = stack_config(stack), glob.escape(stack.rpartition("/")[2])
     if not file.exists() or any((STATE / ".pulumi" / "stacks").rglob(f"{name}.json*")):
         return False
-    configs = filter(Path.exists, (file, STATE / "config" / file.name))
-    # Dropping the zero bytes also finds it in UTF-16.
-    return not any(b"encryptionsalt" in config.read_bytes().replace(b"\0", b"") for config in configs)
+    copy = STATE / "config" / file.name
+    return not has_salt(file) and not (copy.exists() and "encryptionsalt" in copy.read_text("utf-8"))
 
 
 def _use_passphrase(environment: dict[str, str], file: Path) -> None:

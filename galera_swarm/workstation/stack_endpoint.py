@@ -31,11 +31,23 @@ def ssh_key_file_of(file: Path) -> str:
     return str(_section(file, "cloud").get("sshKeyFile") or "")
 
 
+def has_salt(file: Path) -> bool:
+    """Return whether a stack file, which must exist, mentions the salt of a passphrase."""
+    from galera_swarm.stack_yaml import reader
+
+    _sections(file)  # refuses a broken file
+    return "encryptionsalt" in reader.decoded(file)[0]
+
+
 def _section(file: Path, name: str) -> dict[str, Any]:
+    section = _sections(file).get(name)
+    return section if isinstance(section, dict) else {}
+
+
+def _sections(file: Path) -> dict[str, Any]:
     from galera_swarm.stack_yaml import reader  # `tools/setup` imports this module before PyYAML is there
 
     try:
-        section = reader.read(file).get(name) if file.is_file() else None
+        return reader.read(file) if file.is_file() else {}
     except reader.StackFileError as error:
         raise ToolError(str(error)) from error
-    return section if isinstance(section, dict) else {}

@@ -25,6 +25,8 @@ _DATACENTER = re.compile(r"[a-z]{3}\d{2}")
 _OS_CODE = re.compile(r"[A-Z0-9]+_[A-Z0-9.\-]+(_[A-Z0-9.\-]+)?")
 _TAG = re.compile(r"[A-Za-z0-9_:.\- ]{1,64}")
 _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f]")
+#: cloud-init recognises a format only by the very beginning.
+_HIDDEN_FORMAT = re.compile(r"[^\s#]+#(!|cloud-|include)")
 _MARK = re.compile(r"# galera-swarm mark: ")
 
 Group = tuple[str, Servers | ServerOverride]
@@ -236,6 +238,12 @@ def texts(context: Context) -> Iterator[Problem]:
             text = (
                 "must not be JSON, because the stack appends its ownership tag as a comment; use YAML"
                 " (cloud-init)"
+            )
+            yield Problem(key=f"{above}.userData", text=text)
+        if _HIDDEN_FORMAT.match(user_data):
+            text = (
+                "has characters before its first #, so it would not run: remove them, or save its file as"
+                " UTF-8 and set the key again"
             )
             yield Problem(key=f"{above}.userData", text=text)
         if _MARK.match(user_data.rpartition("\n")[2]):

@@ -3,7 +3,7 @@
 import pytest
 
 from galera_swarm.settings.pasted_text import as_written
-from tests.unit.settings.config import assert_refused, sound, spoil
+from tests.unit.settings.config import problems_of, sound, spoil
 
 _WRITTEN = "[mysqld]\r\nslow_query_log = ON\r\n"
 
@@ -13,18 +13,27 @@ def test_a_file_of_windows_reaches_the_members_as_it_was_written(arrived: str) -
     assert sound(spoil({"database.myCnf": arrived})).database.my_cnf == _WRITTEN
 
 
-@pytest.mark.parametrize("key", ["database.myCnf", "servers.userData"])
 @pytest.mark.parametrize(
-    "arrived",
+    ("key", "written"),
     [
-        "\ufffd\ufffd" + _WRITTEN,  # $(cat …) of a file in UTF-16: the shell drops its zeros
-        "".join(f"{letter}\0" for letter in _WRITTEN),
-        "ï»¿" + _WRITTEN,
+        ("database.myCnf", _WRITTEN),
+        ("database.myCnf", f"# ours\r\n{_WRITTEN}"),
+        ("servers.userData", "#!/bin/sh\r\nid\r\n"),
+        ("servers.userData", "#cloud-config\r\n"),
+    ],
+)
+@pytest.mark.parametrize(
+    "arrive",
+    [
+        lambda text: "\ufffd\ufffd" + text,  # $(cat …) of a file in UTF-16: the shell drops its zeros
+        lambda text: "".join(f"{letter}\0" for letter in text),
+        lambda text: "ï»¿" + text,
     ],
     ids=["UTF-16", "UTF-16 with zeros", "mark in Latin-1"],
 )
-def test_a_file_in_another_encoding_is_refused_with_the_cause(tmp_path, key: str, arrived: str) -> None:
-    assert_refused({key: arrived}, key, "save its file as UTF-8", tmp_path)
+def test_a_file_in_another_encoding_fails_the_checks_of_its_key(key: str, written: str, arrive) -> None:
+    found = problems_of(spoil({key: arrive(written)}))
+    assert {problem.key for problem in found if problem.severity == "error"} == {key}
 
 
 def test_old_line_ends_become_new_ones() -> None:
