@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import dataclass
 from io import BufferedReader
+from itertools import pairwise
 from pathlib import Path
 from typing import IO, Final, cast
 
@@ -35,9 +36,6 @@ _CHOOSES = frozenset({"USE", "SOURCE", "DELIMITER", "\\"})
 _CREATE = re.compile(
     rb"(?:^|;)[ \t]*(CREATE[ \t]+(?:DATABASE|SCHEMA)\b[^;\n]{1,300})", re.IGNORECASE | re.MULTILINE
 )
-_CREATED = re.compile(r"CREATE\s+\w+\s+(?:IF\s+NOT\s+EXISTS\s+)?`?([^`\s;]+)", re.IGNORECASE)
-_CHARSET = re.compile(r"\b(?:CHARACTER\s+SET|CHARSET)\s*=?\s*(\w+)", re.IGNORECASE)
-_COLLATION = re.compile(r"\bCOLLATE\s*=?\s*(\w+)", re.IGNORECASE)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -120,12 +118,19 @@ _LONGEST = 400
 
 
 def _created(statement: str) -> CreatedDatabase:
-    plain = re.sub(r"/\*M?!\d*|\*/", " ", statement)
-    name, charset, collation = _CREATED.match(plain), _CHARSET.search(plain), _COLLATION.search(plain)
+    """Read `CREATE DATABASE [IF NOT EXISTS] NAME [OPTION [=] VALUE …]`."""
+    words = [token for token in tokens(statement) if token.kind != "other"][2:]
+    if words and words[0].is_one_of("IF"):
+        del words[:3]
+
+    def value_of(*option: str) -> str:
+        values = (value for word, value in pairwise(words[1:]) if word.is_one_of(*option))
+        return next((value.value.strip("'\"").lower() for value in values), "")
+
     return CreatedDatabase(
-        name=name[1] if name else "",
-        charset=charset[1].lower() if charset else "",
-        collation=collation[1].lower() if collation else "",
+        name=words[0].value if words else "",
+        charset=value_of("SET", "CHARSET"),
+        collation=value_of("COLLATE"),
     )
 
 

@@ -209,6 +209,8 @@ CREATED: list[tuple[str, str]] = [
     ("CREATE DATABASE `other` DEFAULT CHARACTER SET latin1;", ""),
     ("CREATE DATABASE IF NOT EXISTS `shop` /*!40100 DEFAULT CHARACTER SET latin1 */;", "latin1"),
     ("CREATE DATABASE Shop CHARACTER SET = utf8;", "utf8mb3"),
+    ("CREATE DATABASE shop CHARSET 'latin1';", "latin1"),
+    ("CREATE DATABASE shop /* was CHARSET latin1 */ COMMENT 'not CHARSET latin2';", ""),
     (
         "CREATE DATABASE `shop` /*!40100 DEFAULT CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_ai_ci */"
         " /*!80016 DEFAULT ENCRYPTION='N' */;",

@@ -95,6 +95,8 @@ QUOTES = b"INSERT INTO t VALUES ('a \\'b\\', c');\n"
     [
         b"CREATE TABLE t (\n a INT -- it's\n) ENGINE=%s;\n",
         b"DO 1; /* a */ create or replace table t (a INT) engine '%s' COMMENT 'ENGINE=MyISAM';\n",
+        b"CREATE TABLE engineheap (a INT) COMMENT '\xe4' ENGINE /* old */ = `%s`;\n",
+        b"CREATE TABLE shop.select (a INT) ENGINE=%s;\n",
         b"/*!50001 CREATE TABLE `v` (\n `a` tinyint\n) ENGINE=%s */;\n",
         b"CREATE TABLE t (a INT) ENGINE=%s\n/*!50100 PARTITION BY KEY (a) (PARTITION p ENGINE = %s) */;\n",
         b"CREATE TABLE t (engine TEXT CHECK (engine = 'Aria')) ENGINE=%s SELECT 1 WHERE engine = 'Aria';\n",
