@@ -4,6 +4,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Self
 
+from galera_swarm.services.agent_common.failed_check import FailedCheck
+
 
 @dataclass(frozen=True)
 class Facts:
@@ -34,14 +36,18 @@ class Facts:
 
 
 @dataclass(frozen=True)
-class Finding:
-    """One problem of one server. check: the topic, such as "login". A warning stops nothing."""
+class _Place:
+    """A base class only so that its fields come before the text."""
 
     server: str
     check: str
-    problem: str
+
+
+@dataclass(frozen=True)
+class Finding(FailedCheck, _Place):
+    """One problem of one server: `(server, check, text, fix)`. check: the topic, such as "login"."""
+
     fix: str
-    is_warning: bool = False
 
     def __str__(self) -> str:
-        return f"{self.server}: {self.check}: {self.problem}. Fix: {self.fix}."
+        return f"{self.server}: {self.check}: {self.text}. Fix: {self.fix}."

@@ -36,7 +36,9 @@ def tried_with_openssh(server: Contact, root: Path, *, is_new: bool) -> Contact:
     if tunnel_failure:
         problem = f"its firewall limits SSH connections, and they cannot be shared ({tunnel_failure})"
         fix = f"let {login.user} log in from the server's own address too, or replace the limit with an allow"
-        return replace(server, findings=[Finding(server.name, "login", problem, f"{fix} rule", not is_new)])
+        return replace(
+            server, findings=[Finding(server.name, "login", problem, f"{fix} rule", is_warning=not is_new)]
+        )
     return server
 
 

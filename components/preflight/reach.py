@@ -69,7 +69,9 @@ def _of_paths(
         yield Finding(name, "network", problem, fix)
     if untested := sorted({*facts.all("no-echo"), *facts.all("untested")} - {*blocked}):
         problem = f"the packet size to {', '.join(untested)} could not be tested"
-        yield Finding(name, "network", problem, "install ping, and allow ICMP between the servers", True)
+        yield Finding(
+            name, "network", problem, "install ping, and allow ICMP between the servers", is_warning=True
+        )
 
 
 def sources(server: Contact, registry: str, settings: Settings) -> list[str]:

@@ -50,7 +50,9 @@ def system(server: Contact, *, is_new: bool) -> Iterator[Finding]:
         problem = f"its clock differs from this workstation's by {server.clock_offset:.0f} s"
         yield Finding(name, "clock", problem, fix, is_warning=not is_new or server.clock_offset < CLOCK_LIMIT)
     elif facts.one("synchronized") == "no":
-        yield Finding(name, "clock", "its clock is not synchronized", "run chrony or systemd-timesyncd", True)
+        yield Finding(
+            name, "clock", "its clock is not synchronized", "run chrony or systemd-timesyncd", is_warning=True
+        )
 
 
 def memory(server: Contact, pool_mb: int, settings: Settings, *, is_new: bool) -> Iterator[Finding]:
@@ -125,7 +127,7 @@ def host_keys(server: Contact, *, is_new: bool) -> Iterator[Finding]:
             fix = "enable an Ed25519 or ECDSA host key there" + ", and set hostKey to it" * (
                 login is server.login
             )
-            yield Finding(server.name, "host key", problem, fix, not is_new)
+            yield Finding(server.name, "host key", problem, fix, is_warning=not is_new)
 
 
 def locked_disk(server: Contact) -> Finding | None:
@@ -198,7 +200,9 @@ def routes(server: Contact, settings: Settings) -> Iterator[Finding]:
                 # A wide route through a gateway, such as a VPN's, need not have a host in our part of it.
                 is_wide = " via " in line and route.prefixlen < network.prefixlen
                 problem = f"{key} {cidr} overlaps its route to {route}"
-                yield Finding(server.name, "routes", problem, f"set {key} to an unused range", is_wide)
+                yield Finding(
+                    server.name, "routes", problem, f"set {key} to an unused range", is_warning=is_wide
+                )
 
 
 def public_by_default(server: Contact, chosen: str, settings: Settings) -> Iterator[Finding]:
@@ -242,7 +246,9 @@ def suitability(server: Contact, private_ip: str, settings: Settings) -> Iterato
         yield Finding(name, "data", problem, fix)
     elif volume in facts.all("galera-volume") or facts.one("disk").startswith("ours"):
         problem = "it holds data of an earlier deployment, which its member will start from"
-        yield Finding(name, "data", problem, f"to start empty, delete the Docker volume {volume} there", True)
+        yield Finding(
+            name, "data", problem, f"to start empty, delete the Docker volume {volume} there", is_warning=True
+        )
 
 
 def unchanged(server: Contact, record: Mapping[str, Any], disk: DiskPlan) -> Iterator[Finding]:

@@ -93,7 +93,9 @@ def survey_existing(
                 and failure.is_unreachable
                 and _is_as_recorded(by_name[name], settings.records.get(name))
             ):
-                findings.append(Finding(name, "login", failure.finding.problem, failure.finding.fix, True))
+                findings.append(
+                    Finding(name, "login", failure.finding.text, failure.finding.fix, is_warning=True)
+                )
             else:
                 findings.append(failure.finding)
         findings += _diagnosed(group, group.staying, diagnose) if diagnose else group.findings(thorough=False)
@@ -138,8 +140,8 @@ def survey_ordered(
 def _diagnosed(group: Group, deployed: Sequence[Contact], diagnose: Diagnose) -> list[Finding]:
     """Return the diagnosis of the deployed servers, and then the other findings that do not repeat it."""
     found = list(diagnose({server.name: server.session for server in deployed}))
-    known = {(finding.server, finding.problem) for finding in found}
-    return found + [new for new in group.findings(thorough=True) if (new.server, new.problem) not in known]
+    known = {(finding.server, finding.text) for finding in found}
+    return found + [new for new in group.findings(thorough=True) if (new.server, new.text) not in known]
 
 
 def _lost(settings: Settings, group: Group, sessions: ExitStack) -> list[str]:

@@ -23,12 +23,12 @@ _REDO_MB, _SMALL_POOL_MB = 1024, 128
 
 def option_names(user_text: str) -> set[str]:
     """Return the options that `database.myCnf` sets."""
-    return {my_cnf.plain_name(option) for option in my_cnf.read(user_text)[0]}
+    return {my_cnf.plain_name(option) for option in my_cnf.read(user_text)}
 
 
 def cluster_domain(text: str) -> int | None:
     """Return the `wsrep_gtid_domain_id` of an option file; None unless it is a plain number."""
-    options = my_cnf.read(text)[0]
+    options = my_cnf.read(text)
     values = [option.value or "" for option in options if my_cnf.plain_name(option) == "wsrep_gtid_domain_id"]
     found = re.fullmatch(r"""["']?([0-9]+)["']?\s*(#.*)?""", values[-1]) if values else None
     return int(found[1]) if found else None

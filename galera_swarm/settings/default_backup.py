@@ -25,13 +25,13 @@ def settled(
         return context, []
     backup = config.backup.model_copy(update={"enabled": True})
     enabled = replace(context, config=config.model_copy(update={"backup": backup}))
-    errors = [] if is_running else [problem for problem in find(enabled) if problem.severity == "error"]
-    known = {problem.key for problem in find(context) if problem.severity == "error"} if errors else set()
+    errors = [] if is_running else [problem for problem in find(enabled) if not problem.is_warning]
+    known = {problem.key for problem in find(context) if not problem.is_warning} if errors else set()
     if not (obstacles := [problem for problem in errors if problem.key not in known]):
         return enabled, []
     if any(problem.key == "backup.enabled" for problem in obstacles):  # the mode, flavor or release has none
         return context, []
     return context, [
-        replace(problem, severity="warning", text=f"{problem.text} (until then, backups are off)")
+        replace(problem, is_warning=True, text=f"{problem.text} (until then, backups are off)")
         for problem in obstacles
     ]

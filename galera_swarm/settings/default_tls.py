@@ -121,7 +121,7 @@ def _supports_default(config: StackConfig) -> bool:
     database = config.database
     if database.flavor != "mariadb":
         return False
-    options, _ = my_cnf.read(database.my_cnf)
+    options = my_cnf.read(database.my_cnf)
     return not any(my_cnf.is_about_tls(option) for option in options)
 
 

@@ -88,7 +88,7 @@ def load(
         ports=writers.deployed(deployed),
     )
     if isinstance(parsed, list):  # the problems, instead of `Settings`
-        raise pulumi.RunError(report(stack, [problem for problem in parsed if problem.severity == "error"]))
+        raise pulumi.RunError(report(stack, [problem for problem in parsed if not problem.is_warning]))
     for warning in parsed.warnings:
         pulumi.log.warn(str(warning))
     if parsed.note and pulumi.runtime.is_dry_run():  # The note names the newer defaults that do not apply.

@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Final
 
+from galera_swarm.settings.problems import Problem
+
 #: The engine puts it in place of a byte that is not valid UTF-8.
 _LOST: Final = "\ufffd"
 #: MariaDB reads lines in pieces of this many bytes: the rest of a longer one would count as a line of its
@@ -175,38 +177,22 @@ class Option:
     value: str | None
 
 
-@dataclass(frozen=True, kw_only=True)
-class Fault:
-    """Why a line is refused. The text never includes an option's value, which may be a password."""
-
-    line: int
-    text: str
-
-
-def read(text: str) -> tuple[list[Option], list[Fault]]:
-    """Parse an option file into its options and its malformed lines."""
+def read(text: str) -> list[Option]:
+    """Parse an option file into its options. `faults` says whether they are well-formed."""
     options: list[Option] = []
-    faults: list[Fault] = []
     group = ""
-    for number, raw in enumerate(text.split("\n"), start=1):
-        line = raw.strip()
-        fault = _line_fault(raw)
-        if fault is not None:
-            faults.append(Fault(line=number, text=fault))
-        if not line or line[0] in "#;" or line[0] == "!":
-            continue
-        if line[0] == "[":
+    for number, line in enumerate(map(str.strip, text.split("\n")), start=1):
+        if line.startswith("["):
             match = _GROUP.fullmatch(line)
-            if match is None:
-                faults.append(Fault(line=number, text="is not a group, such as [mysqld]"))
             group = match[1] if match else group or "?"
-            continue
-        option = _option(number, group, line)
-        fault = _option_fault(option)
-        if fault is not None:
-            faults.append(Fault(line=number, text=fault))
-        options.append(option)
-    return options, faults
+        elif line and line[0] not in "#;!":
+            options.append(_option(number, group, line))
+    return options
+
+
+def refusal(line: int, reason: str) -> Problem:
+    """Return the problem of a line. The reason never includes an option's value, which may be a password."""
+    return Problem(key="database.myCnf", text=f"line {line} {reason}")
 
 
 def plain_name(option: Option) -> str:
@@ -217,7 +203,7 @@ def plain_name(option: Option) -> str:
 def longest_idle_seconds(text: str) -> int:
     """Return the largest `wait_timeout` or `interactive_timeout` of an option file; 0 without any."""
     names = ("wait_timeout", "interactive_timeout")
-    values = [option.value or "" for option in read(text)[0] if plain_name(option) in names]
+    values = [option.value or "" for option in read(text) if plain_name(option) in names]
     found = [re.match(r"""['"]?([0-9]{1,20})([kmg]?)""", value.lower()) for value in values]
     return max((int(match[1]) * 1024 ** " kmg".index(match[2] or " ") for match in found if match), default=0)
 
@@ -326,13 +312,20 @@ def _spellings(name: str) -> Iterator[str]:
 
 def faults(
     text: str, *, user_wsrep: Set[str] = USER_WSREP, more: Mapping[str, str] = MappingProxyType({})
-) -> list[Fault]:
-    """Return all reasons to refuse an option file, in line order. See `owned` for the keywords."""
-    options, found = read(text)
-    for option in options:
+) -> Iterator[Problem]:
+    """Yield all reasons to refuse an option file, in line order. See `owned` for the keywords."""
+    options = {option.line: option for option in read(text)}
+    for number, raw in enumerate(text.split("\n"), start=1):
+        if reason := _line_fault(raw):
+            yield refusal(number, reason)
+        if raw.strip().startswith("[") and not _GROUP.fullmatch(raw.strip()):
+            yield refusal(number, "is not a group, such as [mysqld]")
+        if not (option := options.get(number)):
+            continue
+        if reason := _option_fault(option):
+            yield refusal(number, reason)
         if plain_name(option) == "wsrep_provider_options":
             continue  # checked in settings/provider_options.py
         reason = owned(option.name, user_wsrep=user_wsrep, more=more)
         if reason is not None and _NAME.fullmatch(option.name):
-            found.append(Fault(line=option.line, text=f"sets {option.name}, which is not allowed: {reason}"))
-    return sorted(found, key=lambda fault: fault.line)
+            yield refusal(number, f"sets {option.name}, which is not allowed: {reason}")

@@ -94,7 +94,7 @@ def parse(
         context, given.get("backup"), lambda trial: _problems(shape, trial, encrypted, ())
     )
     problems = _problems(shape, context, encrypted, extra_checks) + obstacles
-    if any(problem.severity == "error" for problem in problems):
+    if any(not problem.is_warning for problem in problems):
         return problems
     note = running.upgrade_note(kept, without_tls)
     return Settings(
@@ -133,7 +133,7 @@ def _problems(
     if "servers.existing" in unsure:
         unsure |= {"cloud", "servers"}
     problems = shape.problems + checks.run(context, unsure)
-    wrong = {problem.key for problem in problems if problem.severity == "error"}
+    wrong = {problem.key for problem in problems if not problem.is_warning}
     problems += checks.run(context, unsure | wrong, extra_checks)
     problems = [problem for problem in problems if not any(covers(key, problem.key) for key in encrypted)]
     order = [*StackConfig.model_fields]

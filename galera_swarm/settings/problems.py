@@ -3,7 +3,9 @@
 import json
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import Any
+
+from galera_swarm.services.agent_common.failed_check import FailedCheck
 
 #: The namespace of every key in `Pulumi.<stack>.yaml`.
 NAMESPACE = "galera-swarm"
@@ -13,18 +15,15 @@ _SHOWN_CHARACTERS = 80
 
 
 @dataclass(frozen=True, kw_only=True)
-class Problem:
+class Problem(FailedCheck):
     """One fault of the configuration.
 
     `key` is the path below the namespace (`servers.count`, `database.users[0].host`), `value` the offending
-    value as shown to the user (None: nothing to show, or a secret), `text` says what is allowed. A `warning`
-    stops nothing.
+    value as shown to the user (None: nothing to show, or a secret), `text` says what is allowed.
     """
 
     key: str
-    text: str
     value: str | None = None
-    severity: Literal["error", "warning"] = "error"
 
     def __str__(self) -> str:
         shown = "" if self.value is None else f" = {self.value}"

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from galera_swarm.settings import my_cnf
+from galera_swarm.settings.problems import Problem
 
 NAME: Final = "wsrep_provider_options"
 _COUNT = (r"[1-9][0-9]{0,5}", "a number from 1 to 999999")
@@ -37,7 +38,7 @@ _VALUE = re.compile(r"""(?:"([^"]*)"|'([^']*)'|([^"'#]*))\s*(?:#.*)?""")
 
 
 def _lines(text: str) -> list[my_cnf.Option]:
-    return [option for option in my_cnf.read(text)[0] if my_cnf.plain_name(option) == NAME]
+    return [option for option in my_cnf.read(text) if my_cnf.plain_name(option) == NAME]
 
 
 def _pairs(option: my_cnf.Option) -> dict[str, str]:
@@ -52,20 +53,20 @@ def chosen(text: str) -> dict[str, str]:
     return {key: value for option in _lines(text) for key, value in _pairs(option).items()}
 
 
-def faults(text: str) -> Iterator[my_cnf.Fault]:
+def faults(text: str) -> Iterator[Problem]:
     """Yield why the provider options of an option file are refused."""
     for index, option in enumerate(_lines(text)):
         if index or option.group.lower() not in my_cnf.SERVER_GROUPS:
-            yield my_cnf.Fault(line=option.line, text=f"sets {NAME}, which must be a single line in [mysqld]")
+            yield my_cnf.refusal(option.line, f"sets {NAME}, which must be a single line in [mysqld]")
         pairs = _pairs(option)
         whole, own = (pairs.get(f"evs.{name}_window", "") for name in ("send", "user_send"))
         if (whole or own) and not (whole.isdecimal() and own.isdecimal() and int(own) <= int(whole)):
             message = "must set both evs.send_window and an evs.user_send_window that is no larger"
-            yield my_cnf.Fault(line=option.line, text=message)
+            yield my_cnf.refusal(option.line, message)
         for key, value in pairs.items():
             if key not in ALLOWED:
                 reason = _SET_BY_KEY.get(key, f"the allowed ones are {', '.join(ALLOWED)}")
                 message = f"sets the provider option {key}, which is not allowed: {reason}"
-                yield my_cnf.Fault(line=option.line, text=message)
+                yield my_cnf.refusal(option.line, message)
             elif not re.fullmatch(ALLOWED[key][0], value):
-                yield my_cnf.Fault(line=option.line, text=f"sets {key}, which must be {ALLOWED[key][1]}")
+                yield my_cnf.refusal(option.line, f"sets {key}, which must be {ALLOWED[key][1]}")

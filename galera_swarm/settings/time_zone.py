@@ -14,9 +14,7 @@ def system_zone(text: str) -> str | None:
     """Return the value of TZ for an option file; None if it sets no zone, UTC, or an invalid one."""
     names = ("default_time_zone", "loose_default_time_zone")
     values = [
-        option.value or ""
-        for option in my_cnf.read(text)[0]
-        if option.name.lower().replace("-", "_") in names
+        option.value or "" for option in my_cnf.read(text) if option.name.lower().replace("-", "_") in names
     ]
     found = re.fullmatch(r"""["']?([\w/:+-]+)["']?\s*(#.*)?""", values[-1]) if values else None
     if not found or found[1].upper() in ("SYSTEM", "UTC", "+00:00"):

@@ -88,10 +88,10 @@ def checked(
     )
     problems = outcome if isinstance(outcome, list) else list(outcome.warnings)
     for problem in problems:
-        if problem.severity == "warning":
+        if problem.is_warning:
             print(f"warning: {problem}", file=sys.stderr)
     if isinstance(outcome, list):
-        errors = [problem for problem in outcome if problem.severity == "error"]
+        errors = [problem for problem in outcome if not problem.is_warning]
         print(report(stack, errors), file=sys.stderr)
         return None
     return outcome

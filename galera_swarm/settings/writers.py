@@ -93,7 +93,7 @@ def _passes_addresses(config: StackConfig, runs: Deployed) -> bool:
     if runs.balancer_ports:
         return runs.client_address
     database = config.database
-    options = {my_cnf.plain_name(option) for option in my_cnf.read(database.my_cnf)[0]}
+    options = {my_cnf.plain_name(option) for option in my_cnf.read(database.my_cnf)}
     is_possible = database.flavor == "mariadb" and options.isdisjoint(my_cnf.OWNED_WITH_CLIENT_ADDRESS)
     is_running = runs.is_in_use or runs.members_must_release(config)
     has_hosts = any(user.host != "%" for user in database.users)

@@ -48,7 +48,7 @@ class View:
 
 
 def _finding(server: str, problem: str, fix: str, *, is_warning: bool = False) -> Finding:
-    return Finding(server, CHECK, problem, fix, is_warning)
+    return Finding(server, CHECK, problem, fix, is_warning=is_warning)
 
 
 def views(

@@ -118,7 +118,7 @@ class Server:
             doctor = diagnose(self.outputs, {NAME: session})
         by_status, by_doctor = (
             [text for text in texts if "% of its" not in text and "of memory" not in text]
-            for texts in (map(str, diagnosis.findings()), (f"{NAME}: {f.problem}. {f.fix}" for f in doctor))
+            for texts in (map(str, diagnosis.findings()), (f"{NAME}: {f.text}. {f.fix}" for f in doctor))
         )
         assert by_status == by_doctor
         return by_status

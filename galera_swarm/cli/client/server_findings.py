@@ -69,7 +69,7 @@ class Fault(Finding):
     stops_containers: bool
 
     def __str__(self) -> str:
-        return f"{self.server}: {self.problem}. {self.fix}"
+        return f"{self.server}: {self.text}. {self.fix}"
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -121,7 +121,7 @@ def _silent_servers(report: Report) -> Iterator[Problem]:
 
 def _of_server(fault: Fault) -> Problem:
     command = "up" if fault.remedy.is_repaired_by_up else "doctor"
-    return Problem(printable(f"{fault.server}: {fault.problem}."), [fault.fix], command)
+    return Problem(printable(f"{fault.server}: {fault.text}."), [fault.fix], command)
 
 
 def _absent_members(failures: Failures) -> Iterator[Problem]:

@@ -75,12 +75,12 @@ def users(context: Context) -> Iterator[Problem]:
             yield Problem(key=f"{key}.host", value=show(user.host), text=text)
         elif not _MATCHABLE_HOST.fullmatch(user.host):
             text = "never matches, since members resolve no host names; use an address or a pattern like 10.%"
-            yield Problem(key=f"{key}.host", value=show(user.host), text=text, severity="warning")
+            yield Problem(key=f"{key}.host", value=show(user.host), text=text, is_warning=True)
         elif (
             context.config.database.flavor == "mariadb" and (masked := _with_netmask(user.host)) != user.host
         ):
             text = f"never matches in MariaDB; write {masked}"
-            yield Problem(key=f"{key}.host", value=show(user.host), text=text, severity="warning")
+            yield Problem(key=f"{key}.host", value=show(user.host), text=text, is_warning=True)
 
 
 def _with_netmask(host: str) -> str:
@@ -146,10 +146,10 @@ def _escalating(key: str, grant: Grant) -> Iterator[Problem]:
         usual = grants.of_application(grant.on)
         fix = f"write [{', '.join(usual)}]" if has_all else f"remove {', '.join(risky)}"
         text = f"{risk}; unless you trust it like root, {fix}"
-        yield Problem(key=f"{key}.privileges", value=show(grant.privileges), text=text, severity="warning")
+        yield Problem(key=f"{key}.privileges", value=show(grant.privileges), text=text, is_warning=True)
     if grant.grant_option:
         text = f"{risk}; unless you trust it like root, remove the key"
-        yield Problem(key=f"{key}.grantOption", value="true", text=text, severity="warning")
+        yield Problem(key=f"{key}.grantOption", value="true", text=text, is_warning=True)
 
 
 def _invalid(key: str, grant: Grant, flavor: Flavor) -> Iterator[Problem]:

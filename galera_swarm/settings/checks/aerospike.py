@@ -108,7 +108,7 @@ def copies(context: Context) -> Iterator[Problem]:
             yield Problem(key=key, value=show(factor), text=text)
         elif factor == 1 and section.replicas > 1:
             text = "keeps one copy of each record, so losing a server loses its records"
-            yield Problem(key=key, value=show(factor), text=text, severity="warning")
+            yield Problem(key=key, value=show(factor), text=text, is_warning=True)
 
 
 def memory(context: Context) -> Iterator[Problem]:

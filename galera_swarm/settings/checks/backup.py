@@ -60,7 +60,7 @@ def log(context: Context) -> Iterator[Problem]:
     """Require a complete binary log that can be replayed on another server."""
     if not _section(context):
         return
-    for option in my_cnf.read(context.config.database.my_cnf)[0]:
+    for option in my_cnf.read(context.config.database.my_cnf):
         name = option.name.lower().replace("-", "_").removeprefix("loose_")
         if name in _UNFIT and (option.value or "1").lower() not in _OFF:
             text = (
@@ -151,13 +151,13 @@ def _bucket_twice(endpoint: str, name: str, section: str) -> Iterator[Problem]:
                 "begins with the bucket's name: if it is the bucket's own address, write"
                 f" {url.scheme}://{host}"
             )
-            yield Problem(key=key, value=show(endpoint), text=text, severity="warning")
+            yield Problem(key=key, value=show(endpoint), text=text, is_warning=True)
     elif url.path.strip("/").partition("/")[0] == name:
         text = (
             f"names the bucket, as {section}.bucket does, so backups go to {name}/{name}/: for a new"
             f" repository write {url.scheme}://{url.netloc}"
         )
-        yield Problem(key=key, value=show(endpoint), text=text, severity="warning")
+        yield Problem(key=key, value=show(endpoint), text=text, is_warning=True)
 
 
 def unseen_password(context: Context) -> Iterator[Problem]:

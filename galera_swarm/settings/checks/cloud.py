@@ -88,7 +88,7 @@ def open_secrets(context: Context) -> Iterator[Problem]:
         if isinstance(value, SecretStr) and value.get_secret_value() and not hidden:
             command = f"galera-swarm config set '{key}' --secret --stack {context.stack}"
             text = f"is in plain text in the stack file; encrypt it: {command}"
-            yield Problem(key=key, text=text, severity="warning" if context.running else "error")
+            yield Problem(key=key, text=text, is_warning=bool(context.running))
 
 
 def ssh_address(context: Context) -> Iterator[Problem]:

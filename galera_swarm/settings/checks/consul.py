@@ -65,7 +65,7 @@ def default_recursors(context: Context) -> Iterator[Problem]:
             "is not set, so on Ubuntu the agents answer only for Consul's own names; if clients use an agent"
             " as their only DNS server, list your DNS servers here"
         )
-        yield Problem(key="consul.recursors", text=text, severity="warning")
+        yield Problem(key="consul.recursors", text=text, is_warning=True)
 
 
 def resolver(context: Context) -> Iterator[Problem]:

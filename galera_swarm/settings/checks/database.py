@@ -25,7 +25,7 @@ def not_run(context: Context) -> Iterator[Problem]:
     database = context.config.database
     if database.flavor in NOT_RUN:
         text = "has never been tested with its real image: try it before you rely on it"
-        yield Problem(key="database.flavor", value=show(database.flavor), text=text, severity="warning")
+        yield Problem(key="database.flavor", value=show(database.flavor), text=text, is_warning=True)
 
 
 def sst_method(context: Context) -> Iterator[Problem]:
@@ -85,10 +85,10 @@ def even(context: Context) -> Iterator[Problem]:
     text = "an even number of members loses its quorum when the network splits in half"
     if groups:
         text = f"together with the {len(first)} of the first service, there are {total} members: {text}"
-        yield Problem(key="database.groups", text=text, severity="warning")
+        yield Problem(key="database.groups", text=text, is_warning=True)
     else:
         key = "servers.count" if config.database.members is None else "database.members"
-        yield Problem(key=key, value=show(total), text=text, severity="warning")
+        yield Problem(key=key, value=show(total), text=text, is_warning=True)
 
 
 def cluster_name(context: Context) -> Iterator[Problem]:
@@ -111,9 +111,8 @@ def option_file(context: Context) -> Iterator[Problem]:
         **(my_cnf.OWNED_WITH_TLS if tls.clients != "none" else {}),
         **(my_cnf.OWNED_WITH_MEMBERS_TLS if tls.members != "none" else {}),
     }
-    faults = my_cnf.faults(database.my_cnf, user_wsrep=flavor.user_wsrep, more=owned)
-    for fault in (*faults, *provider_options.faults(database.my_cnf)):
-        yield Problem(key="database.myCnf", text=f"line {fault.line} {fault.text}")
+    yield from my_cnf.faults(database.my_cnf, user_wsrep=flavor.user_wsrep, more=owned)
+    yield from provider_options.faults(database.my_cnf)
 
 
 def audit_log(context: Context) -> Iterator[Problem]:
@@ -143,7 +142,7 @@ def absent(context: Context) -> Iterator[Problem]:
             "lists half of the members or more: the rest may bootstrap without a quorum of the old cluster,"
             " and transactions that only the absent members hold are lost"
         )
-        yield Problem(key="database.absent", value=show(given), text=text, severity="warning")
+        yield Problem(key="database.absent", value=show(given), text=text, is_warning=True)
 
 
 _MEMBERS = ("database.members", "servers.count")

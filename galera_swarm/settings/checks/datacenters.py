@@ -35,7 +35,7 @@ def one_datacenter(context: Context) -> Iterator[Problem]:
         " the cluster in one datacenter with a standby (database.replicateFrom) in another"
     )
     key = "existing" if servers.existing else "datacenters" if servers.datacenters else "overrides"
-    yield Problem(key=f"servers.{key}", text=text, severity="warning")
+    yield Problem(key=f"servers.{key}", text=text, is_warning=True)
 
 
 def unaware(context: Context) -> Iterator[Problem]:
@@ -45,7 +45,7 @@ def unaware(context: Context) -> Iterator[Problem]:
             "the members are in several datacenters, but keep the timeouts and routing of a single one. Set"
             " this to true to adapt them in a rolling restart, or to false to keep them"
         )
-        yield Problem(key="database.datacenterAware", text=text, severity="warning")
+        yield Problem(key="database.datacenterAware", text=text, is_warning=True)
 
 
 _READS = (

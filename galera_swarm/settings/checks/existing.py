@@ -111,7 +111,7 @@ def unused_keys(context: Context) -> Iterator[Problem]:
         text = "applies to servers that are ordered, not to servers.existing; remove it"
         yield Problem(key=f"servers.{to_camel(field)}", text=text)
     if config.cloud.endpoint:
-        yield Problem(key="cloud", text="is not used with servers.existing; remove it", severity="warning")
+        yield Problem(key="cloud", text="is not used with servers.existing; remove it", is_warning=True)
     if config.host.ntp_servers:
         text = "is not applied to existing servers, which keep their own time service; remove it"
         yield Problem(key="host.ntpServers", text=text)

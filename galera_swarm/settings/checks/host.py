@@ -47,7 +47,7 @@ def btrfs(context: Context) -> Iterator[Problem]:
         key="host.dataDisk.filesystem",
         value=show(filesystem),
         text=text,
-        severity="error" if unscripted else "warning",
+        is_warning=not unscripted,
     )
 
 
@@ -153,7 +153,7 @@ def firewall(context: Context) -> Iterator[Problem]:
             "leaves every port of the servers open on the public network, including the database's"
             f" {config.database.port}; keep it on, or use a cloud firewall"
         )
-        yield Problem(key="host.firewall", value="false", text=text, severity="warning")
+        yield Problem(key="host.firewall", value="false", text=text, is_warning=True)
 
 
 def trusted_subnets(context: Context) -> Iterator[Problem]:
@@ -189,12 +189,12 @@ def public_ports(context: Context) -> Iterator[Problem]:
             yield Problem(key=key, value=value, text=text)
         elif config.servers.private_only:
             text = "has no effect: the servers have no public interface (servers.privateOnly)"
-            yield Problem(key=key, value=value, text=text, severity="warning")
+            yield Problem(key=key, value=value, text=text, is_warning=True)
         elif entry.port in own and not entry.sources:
             text = (
                 "opens a service of the stack to the whole internet; list your clients' networks in sources"
             )
-            yield Problem(key=key, value=value, text=text, severity="warning")
+            yield Problem(key=key, value=value, text=text, is_warning=True)
 
 
 def public_sources(context: Context) -> Iterator[Problem]:

@@ -45,7 +45,7 @@ def reference(key: str, given: str, example: str) -> Iterator[Problem]:
 def untagged(key: str, given: str, who: str) -> Problem:
     """Return the warning for a reference without a tag or digest."""
     text = f"has no tag: {who} started at different times may run different versions"
-    return Problem(key=key, value=show(given), text=text, severity="warning")
+    return Problem(key=key, value=show(given), text=text, is_warning=True)
 
 
 def _of(name: str) -> Check:

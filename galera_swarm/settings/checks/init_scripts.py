@@ -187,7 +187,7 @@ def _without_database(value: str, declared: list[str]) -> Iterator[Problem]:
 
 def _client_chooses(text: str) -> bool:
     """Return whether the option file sets the client's default database, which init scripts use too."""
-    options, _ = my_cnf.read(text)
+    options = my_cnf.read(text)
     return any(option.name == "database" and option.group in {"client", "mysql"} for option in options)
 
 
@@ -206,7 +206,7 @@ def _charset_mismatch(value: str, created: CreatedDatabase, database: Database) 
             f" database.databases[{index}] declares {ours}, which new tables will get: declare the same"
             " there if they should match"
         )
-        yield Problem(key=_KEY, value=value, text=text, severity="warning")
+        yield Problem(key=_KEY, value=value, text=text, is_warning=True)
 
 
 def _in_cluster(collation: str, database: Database) -> str:

@@ -42,7 +42,7 @@ def public(context: Context) -> Iterator[Problem]:
             yield Problem(key=key, value=show(port_name), text="is named twice")
         elif context.config.servers.private_only:
             text = "has no effect: the servers have no public interface (servers.privateOnly)"
-            yield Problem(key=key, value=show(port_name), text=text, severity="warning")
+            yield Problem(key=key, value=show(port_name), text=text, is_warning=True)
         elif not context.config.host.has_sources(balancer.ports[port_name]):
             risk = "accepts writes and every account, even root"
             if port_name == "stats":
@@ -53,7 +53,7 @@ def public(context: Context) -> Iterator[Problem]:
                 f"opens that port to the whole internet, and it {risk}; list your clients' networks in"
                 " host.publicPorts"
             )
-            yield Problem(key=key, value=show(port_name), text=text, severity="warning")
+            yield Problem(key=key, value=show(port_name), text=text, is_warning=True)
 
 
 def password(context: Context) -> Iterator[Problem]:
@@ -70,14 +70,14 @@ def client_address(context: Context) -> Iterator[Problem]:
     if not config.load_balancer.client_address:
         return
     if not config.load_balancer.enabled:
-        yield Problem(key=key, text="has no effect without loadBalancer.enabled", severity="warning")
+        yield Problem(key=key, text="has no effect without loadBalancer.enabled", is_warning=True)
     elif config.database.flavor != "mariadb":
         yield Problem(key=key, text="needs database.flavor mariadb")
     elif overlay := names.ipv4_network(config.network.subnet):
         release = images.version(config.database.effective_image, "mariadb")
         if release and (release < (10, 11, 19) or (11, 8, 0) <= release < (11, 8, 9)):
             text = "lets clients reach a header parser with a known overflow (MDEV-39564); upgrade MariaDB"
-            yield Problem(key=key, text=text, severity="warning")
+            yield Problem(key=key, text=text, is_warning=True)
         users = config.database.users
         for index, user in enumerate(users):
             if all(_is_within(other.host, overlay) for other in users if other.name == user.name):
@@ -86,7 +86,7 @@ def client_address(context: Context) -> Iterator[Problem]:
                     f" balancers cannot log in as {user.name}; add an entry with their addresses"
                 )
                 here = f"database.users[{index}].host"
-                yield Problem(key=here, value=show(user.host), text=text, severity="warning")
+                yield Problem(key=here, value=show(user.host), text=text, is_warning=True)
 
 
 def _is_within(host: str, network: IPv4Network) -> bool:
@@ -108,7 +108,7 @@ def virtual_ip(context: Context) -> Iterator[Problem]:
     key, value = "loadBalancer.virtualIp", show(balancer.virtual_ip)
     if not balancer.enabled:
         yield Problem(
-            key=key, value=value, text="has no effect without loadBalancer.enabled", severity="warning"
+            key=key, value=value, text="has no effect without loadBalancer.enabled", is_warning=True
         )
     elif text := _unusable(balancer.virtual_ip, context.config):
         yield Problem(key=key, value=value, text=text)

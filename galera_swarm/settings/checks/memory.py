@@ -101,7 +101,7 @@ def connections(context: Context) -> Iterator[Problem]:
     else:
         return
     if not any(pool(context)):
-        yield Problem(key="database.maxConnections", text=text, severity="warning")
+        yield Problem(key="database.maxConnections", text=text, is_warning=True)
 
 
 def write_cache(context: Context) -> Iterator[Problem]:

@@ -106,7 +106,7 @@ def own_container(context: Context) -> Iterator[Problem]:
     """Warn of a loopback mail server. `up` tests from the host, so it would miss that the container fails."""
     section = context.config.monitoring.alerts.mail
     if section.to and is_loopback(f"smtp://{section.server or ''}"):
-        yield Problem(key="monitoring.alerts.mail.server", text=LOOPBACK, severity="warning")
+        yield Problem(key="monitoring.alerts.mail.server", text=LOOPBACK, is_warning=True)
 
 
 def rules(context: Context) -> Iterator[Problem]:

@@ -4,7 +4,6 @@ import re
 from collections.abc import Iterator
 from functools import partial
 from ipaddress import IPv4Address, IPv4Network, ip_address
-from typing import Literal
 from urllib.parse import urlsplit
 
 from galera_swarm.settings.checks import names
@@ -104,10 +103,10 @@ def overlaps(key: str, context: Context) -> Iterator[Problem]:
     for where, trusted in _trusted(config):
         if trusted.overlaps(network):
             text = f"is in {trusted} ({where}): clients with such addresses get no answer from the containers"
-            yield Problem(key=key, value=show(cidr), text=text, severity="warning")
+            yield Problem(key=key, value=show(cidr), text=text, is_warning=True)
     if network.subnet_of(SHARED):
         text = f"is in {SHARED}, which carriers and VPNs use: the containers cannot reach such hosts"
-        yield Problem(key=key, value=show(cidr), text=text, severity="warning")
+        yield Problem(key=key, value=show(cidr), text=text, is_warning=True)
 
 
 def _overlap(network: IPv4Network, config: StackConfig) -> str | None:
@@ -173,8 +172,7 @@ def mtu(context: Context) -> Iterator[Problem]:
     else:
         text += ": packets are fragmented unless you raise it there"
     is_error = network.encrypted and not may_be_raised
-    severity: Literal["error", "warning"] = "error" if is_error else "warning"
-    yield Problem(key="network.mtu", value=show(network.mtu), text=text, severity=severity)
+    yield Problem(key="network.mtu", value=show(network.mtu), text=text, is_warning=not is_error)
 
 
 def pool_apart(context: Context) -> Iterator[Problem]:

@@ -49,7 +49,7 @@ def room(context: Context) -> Iterator[Problem]:
         value=show(config.network.subnet),
         text=f"holds {subnet.num_addresses} addresses of the {need} that are needed: {listed}; it"
         f" {'should' if fits else 'must'} be a {size} or larger",
-        severity="warning" if fits else "error",
+        is_warning=fits,
     )
 
 

@@ -101,9 +101,7 @@ def one_host(context: Context) -> Iterator[Problem]:
                 f"does not keep apart {', '.join(together)}: one physical host may run {len(together)} of"
                 f" {len(names)} {voters}, and its failure would cost their quorum"
             )
-            yield Problem(
-                key="servers.spread", value=show(config.servers.spread), text=text, severity="warning"
-            )
+            yield Problem(key="servers.spread", value=show(config.servers.spread), text=text, is_warning=True)
             return
 
 

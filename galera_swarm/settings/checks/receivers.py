@@ -35,7 +35,7 @@ def addresses(context: Context) -> Iterator[Problem]:
         if text := _unusable(receiver, found):
             yield Problem(key=key, text=text)
         elif text := _doubtful(receiver):
-            yield Problem(key=key, text=text, severity="warning")
+            yield Problem(key=key, text=text, is_warning=True)
 
 
 def _unusable(receiver: Receiver, every: list[Receiver]) -> str:

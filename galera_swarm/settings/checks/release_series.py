@@ -25,7 +25,7 @@ def maintained(context: Context) -> Iterator[Problem]:
             continue
         is_new = context.running is not None and key not in context.running
         for text in release_series.concerns(*found, context.today, is_new=is_new):
-            yield Problem(key=key, value=show(image), text=text, severity="warning")
+            yield Problem(key=key, value=show(image), text=text, is_warning=True)
 
 
 CHECKS = (Check(reads=(), find=maintained),)

@@ -94,13 +94,13 @@ def datacenter_problems(key: str, name: str) -> Iterator[Problem]:
     elif name in catalogue.CLOSING_DATACENTERS:
         last_order, end = catalogue.CLOSING_DATACENTERS[name]
         text = f"takes no orders from {last_order} on, and closes on {end}; move to another datacenter"
-        yield Problem(key=key, value=show(name), text=text, severity="warning")
+        yield Problem(key=key, value=show(name), text=text, is_warning=True)
     elif not _DATACENTER.fullmatch(name):
         text = f"must be the short name of a datacenter, such as tor01{near}"
         yield Problem(key=key, value=show(name), text=text)
     elif name not in catalogue.DATACENTERS:
         text = f"is not a known datacenter; the cloud will decide{near}"
-        yield Problem(key=key, value=show(name), text=text, severity="warning")
+        yield Problem(key=key, value=show(name), text=text, is_warning=True)
 
 
 def systems(context: Context) -> Iterator[Problem]:
@@ -141,11 +141,11 @@ def _sold(context: Context, key: str, code: str) -> Iterator[Problem]:
             text = (
                 f"may not have been sold since {maybe}, so an order or a replacement can fail: use {instead}"
             )
-            yield Problem(key=key, value=show(code), text=text, severity="warning")
+            yield Problem(key=key, value=show(code), text=text, is_warning=True)
         return
     text = f"was sold until {until} and can no longer be ordered: use {instead}"
     is_new = context.running is not None and not context.running
-    yield Problem(key=key, value=show(code), text=text, severity="error" if is_new else "warning")
+    yield Problem(key=key, value=show(code), text=text, is_warning=not is_new)
 
 
 def _is_uuid(text: str) -> bool:
@@ -204,7 +204,7 @@ def private_only(context: Context) -> Iterator[Problem]:
             "leaves the servers without internet access: they are billed, but cannot be prepared unless a"
             " gateway of yours leads to their package sources and image registries"
         )
-        yield Problem(key="servers.privateOnly", value=show(True), text=text, severity="warning")
+        yield Problem(key="servers.privateOnly", value=show(True), text=text, is_warning=True)
 
 
 def tags(context: Context) -> Iterator[Problem]:

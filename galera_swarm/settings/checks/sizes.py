@@ -33,7 +33,7 @@ def sizes(context: Context) -> Iterator[Problem]:
                 yield Problem(key=f"{above}.{key}", value=show(value), text=text)
             elif value not in offered:
                 text = f"is not a known size, so the cloud will decide; {_nearest(value, offered)}"
-                yield Problem(key=f"{above}.{key}", value=show(value), text=text, severity="warning")
+                yield Problem(key=f"{above}.{key}", value=show(value), text=text, is_warning=True)
         if group.flavor is not None:
             yield from _flavor(f"{above}.flavor", group.flavor)
 
@@ -54,11 +54,11 @@ def _flavor(key: str, name: str) -> Iterator[Problem]:
             key=key,
             value=show(name),
             text=f"does not look like a flavor, such as {upper}; the cloud will decide",
-            severity="warning",
+            is_warning=True,
         )
     elif not flavor.listed:
         text = "is not a known flavor; the cloud will decide"
-        yield Problem(key=key, value=show(name), text=text, severity="warning")
+        yield Problem(key=key, value=show(name), text=text, is_warning=True)
 
 
 def disks(context: Context) -> Iterator[Problem]:

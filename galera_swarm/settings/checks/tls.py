@@ -54,7 +54,7 @@ def public(context: Context) -> Iterator[Problem]:
         text = (
             f"accepts logins without TLS on the public port {ports[0]}: set it to required, or close the port"
         )
-        yield Problem(key="database.tls.clients", value=show(chosen), text=text, severity="warning")
+        yield Problem(key="database.tls.clients", value=show(chosen), text=text, is_warning=True)
 
 
 def site(context: Context) -> Iterator[Problem]:
@@ -94,14 +94,14 @@ def own_certificate(context: Context) -> Iterator[Problem]:
             text = (
                 "also holds a private key, which is not encrypted there: keep that only in database.tls.key"
             )
-            yield Problem(key=f"database.tls.{part}", text=text, severity="warning")
+            yield Problem(key=f"database.tls.{part}", text=text, is_warning=True)
     now = datetime.combine(context.today, time(12), UTC)
     found = [*given.faults(tls.certificate, tls.key.get_secret_value(), tls.authority, now)]
     for part, text in found:
         yield Problem(key=f"database.tls.{part}", text=text)
     if not found and (left := given.days_left(tls.certificate, now)) < _SOON_DAYS:
         text = f"expires in {left} days: set a new certificate and key, and run `galera-swarm up`"
-        yield Problem(key="database.tls.certificate", text=text, severity="warning")
+        yield Problem(key="database.tls.certificate", text=text, is_warning=True)
 
 
 def own_name(context: Context) -> Iterator[Problem]:

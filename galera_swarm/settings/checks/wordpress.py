@@ -63,7 +63,7 @@ def public(context: Context) -> Iterator[Problem]:
     text = f"opens the site to {audience} without TLS, which exposes its users' passwords"
     if config.servers.private_only:
         text = "has no effect: the servers have no public interface (servers.privateOnly)"
-    yield Problem(key="wordpress.public", value=show(True), text=text, severity="warning")
+    yield Problem(key="wordpress.public", value=show(True), text=text, is_warning=True)
 
 
 def privileges(context: Context) -> Iterator[Problem]:
@@ -134,7 +134,7 @@ def idle_replicas(context: Context) -> Iterator[Problem]:
     site = context.config.wordpress
     if site.enabled and site.uploads.kind == "volume" and site.replicas > 2:
         text = "adds no capacity: the replica with the uploads volume serves all requests; use nfs or s3"
-        yield Problem(key="wordpress.replicas", value=show(site.replicas), text=text, severity="warning")
+        yield Problem(key="wordpress.replicas", value=show(site.replicas), text=text, is_warning=True)
 
 
 def image(context: Context) -> Iterator[Problem]:
@@ -175,7 +175,7 @@ def start_empty(context: Context) -> Iterator[Problem]:
     if context.config.wordpress.uploads.start_empty:
         text = "allows a change to leave uploaded files behind; remove it after that change"
         key = "wordpress.uploads.startEmpty"
-        yield Problem(key=key, value=show(True), text=text, severity="warning")
+        yield Problem(key=key, value=show(True), text=text, is_warning=True)
 
 
 def bucket(context: Context) -> Iterator[Problem]:

@@ -48,11 +48,11 @@ def leaving_members(context: Context) -> Iterator[Problem]:
 def id_steps(context: Context) -> Iterator[Problem]:
     """Warn of an option that the members override (services/galera/server/server.sh)."""
     config, name = context.config, "wsrep_auto_increment_control"
-    for option in my_cnf.read(config.database.my_cnf)[0] if config.is_single_writer else ():
+    for option in my_cnf.read(config.database.my_cnf) if config.is_single_writer else ():
         is_off = (option.value or "").strip("'\"").lower() in ("off", "0", "false")
         if my_cnf.plain_name(option) == name and not is_off:
             text = f"line {option.line} has no effect: with one writer, {name} is always OFF; remove it"
-            yield Problem(key="database.myCnf", text=text, severity="warning")
+            yield Problem(key="database.myCnf", text=text, is_warning=True)
 
 
 _READS = ("database.writers", "database.port", "database.clusterName", "loadBalancer.enabled", *MEMBERS)

@@ -35,7 +35,7 @@ def series(damage: Damage) -> dict[str, str]:
 
 def alert_for(words: str, damage: Damage) -> set[str]:
     findings = doctor({"db-1": damage})
-    if "the disk of" in "".join(finding.problem for finding in findings):
+    if "the disk of" in "".join(finding.text for finding in findings):
         return {"DiskFillsUp"}
     assert bool(findings) == (words not in HEALTHY)
     return {"ServerAtRisk" if finding.is_warning else "ServerNeedsRepair" for finding in findings}

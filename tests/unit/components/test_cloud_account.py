@@ -35,7 +35,7 @@ def found(changes: dict[str, Any]) -> dict[str, str | None]:
         spoil(changes), "dev", Path("/nowhere"), secret_keys={"cloud"}, extra_checks=(CLOUD_ACCOUNT,)
     )
     assert not isinstance(outcome, Settings)
-    return {problem.key: problem.value for problem in outcome if problem.severity == "error"}
+    return {problem.key: problem.value for problem in outcome if not problem.is_warning}
 
 
 def test_cloud_problems_are_reported_with_all_others(

@@ -39,7 +39,7 @@ def found(changes: dict[str, Any], images: dict[str, str]) -> list[Problem]:
 
 def test_a_tag_that_does_not_exist_is_named_with_its_key(asked: list[str]) -> None:
     (problem,) = found({"database.image": "mariadb:11.99"}, {"database.image": "mariadb:10.11"})
-    assert (problem.key, problem.severity, problem.value) == ("database.image", "error", '"mariadb:11.99"')
+    assert (problem.key, problem.is_warning, problem.value) == ("database.image", False, '"mariadb:11.99"')
     assert "registry-1.docker.io has no tag 11.99 of library/mariadb" in problem.text
 
 

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from components.galera.timeouts import galera_environment
-from galera_swarm.settings import Problem, Settings, parse
+from galera_swarm.settings import Problem, Settings, my_cnf, parse
 from galera_swarm.settings.model.database import Database
 
 SOUND: Mapping[str, Any] = {
@@ -91,15 +91,25 @@ def each_refused(cases: Refused) -> Callable[..., None]:
     return test
 
 
+def severity_of(problem: Problem) -> str:
+    """Return the word by which tables of cases expect a problem."""
+    return "warning" if problem.is_warning else "error"
+
+
+def malformed(option_file: str) -> list[str]:
+    """Return the faults of an option file's syntax, whichever options it sets."""
+    return [fault.text for fault in my_cnf.faults(option_file) if "which is not allowed" not in fault.text]
+
+
 def assert_refused(changes: Mapping[str, Any], key: str, words: str, root: Path) -> None:
     """Assert that these changes cause exactly one error, at this key, with these words."""
     found = problems_of(spoil(changes), root)
     matching = [problem for problem in found if problem.key == key and words in problem.text]
     assert matching, [str(problem) for problem in found]
-    assert matching[0].severity == "error"
+    assert not matching[0].is_warning
     assert "geheim" not in "\n".join(str(problem) for problem in found)
     # A mistake is reported once, without follow-up errors.
-    assert len([problem for problem in found if problem.severity == "error"]) == 1, list(map(str, found))
+    assert len([problem for problem in found if not problem.is_warning]) == 1, list(map(str, found))
 
 
 THREE = ["tor01", "mon01", "wdc04"]

@@ -69,7 +69,7 @@ REFUSED: list[tuple[str, dict[str, Any], str, str]] = [
     ("changes", "key", "words"), [case[1:] for case in REFUSED], ids=[case[0] for case in REFUSED]
 )
 def test_what_cannot_work_is_refused_under_its_key(changes: dict[str, Any], key: str, words: str) -> None:
-    found = [problem for problem in problems_of(spoil(ON | changes)) if problem.severity == "error"]
+    found = [problem for problem in problems_of(spoil(ON | changes)) if not problem.is_warning]
     assert [problem.key for problem in found if words in problem.text] == [key], [
         str(problem) for problem in found
     ]
@@ -86,7 +86,7 @@ WARNED: list[tuple[str, dict[str, Any], str, str]] = [
 )
 def test_what_may_work_is_a_warning(changes: dict[str, Any], key: str, words: str) -> None:
     (warning,) = sound(spoil(ON | changes)).warnings
-    assert (warning.key, warning.severity) == (key, "warning")
+    assert (warning.key, warning.is_warning) == (key, True)
     assert words in warning.text
 
 

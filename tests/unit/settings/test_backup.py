@@ -7,7 +7,7 @@ import pytest
 from galera_swarm.settings import changes as settings_changes
 from galera_swarm.settings import my_cnf
 from galera_swarm.settings.model.backup import Backup
-from tests.unit.settings.config import MISSING, problems_of, sound, spoil
+from tests.unit.settings.config import MISSING, malformed, problems_of, sound, spoil
 
 ON: dict[str, Any] = {
     "backup.enabled": True,
@@ -69,7 +69,7 @@ BUCKET = {**SOURCE, **{key.removeprefix("backup.to."): value for key, value in S
     ],
 )
 def test_a_mistake_is_refused_under_its_key(changes: dict[str, Any], key: str, words: str) -> None:
-    found = [problem for problem in problems_of(spoil({**ON, **changes})) if problem.severity == "error"]
+    found = [problem for problem in problems_of(spoil({**ON, **changes})) if not problem.is_warning]
     assert [problem.key for problem in found] == [key]
     assert words in str(found[0])
 
@@ -102,9 +102,9 @@ def test_an_endpoint_that_may_name_the_bucket_gets_a_warning(endpoint: str, word
     found = problems_of(
         spoil({**ON, **S3, "backup.to.endpoint": endpoint, "backup.to.prefix": "/production/"})
     )
-    assert [(problem.severity, word in str(problem)) for problem, word in zip(found, words, strict=True)] == [
-        ("warning", True)
-    ] * len(words)
+    assert [
+        (problem.is_warning, word in str(problem)) for problem, word in zip(found, words, strict=True)
+    ] == [(True, True)] * len(words)
 
 
 @pytest.mark.parametrize(
@@ -112,7 +112,7 @@ def test_an_endpoint_that_may_name_the_bucket_gets_a_warning(endpoint: str, word
     [("", 128, None), ("", 600, "600M"), ("", 32000, "1024M"), ("innodb-log-file-size=2G", 600, None)],
 )
 def test_the_redo_log_outlasts_a_repository_that_stalls(user: str, pool: int, size: str | None) -> None:
-    options = my_cnf.read(Backup(enabled=True).server_options(f"[mysqld]\n{user}\n", pool))[0]
+    options = my_cnf.read(Backup(enabled=True).server_options(f"[mysqld]\n{user}\n", pool))
     assert {option.name: option.value for option in options}.get("innodb_log_file_size") == size
 
 
@@ -163,7 +163,7 @@ def test_backups_are_on_by_default_where_they_work(
 
 def test_a_setting_does_not_switch_running_backups_off() -> None:
     found = problems_of(spoil(UNFIT), images={"backup.image": Backup().image})
-    assert [(problem.key, problem.severity) for problem in found] == [("database.myCnf", "error")]
+    assert [(problem.key, problem.is_warning) for problem in found] == [("database.myCnf", False)]
 
 
 def test_the_preview_of_a_running_stack_names_the_new_default() -> None:
@@ -172,9 +172,9 @@ def test_the_preview_of_a_running_stack_names_the_new_default() -> None:
 
 
 def _options(user: str) -> dict[str, str | None]:
-    options, faults = my_cnf.read(user + Backup(enabled=True).server_options(user))
-    assert faults == []
-    return {option.name: option.value for option in options}
+    text = user + Backup(enabled=True).server_options(user)
+    assert malformed(text) == []
+    return {option.name: option.value for option in my_cnf.read(text)}
 
 
 def test_the_binary_log_options_of_members() -> None:

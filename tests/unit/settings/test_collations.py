@@ -61,4 +61,4 @@ def test_percona_has_mysqls_and_not_mariadbs() -> None:
     flavor = {"database.flavor": "percona-xtradb-cluster"}
     for collation, count in (("utf8mb4_ja_0900_as_cs_ks", 0), ("utf8mb4_uca1400_ai_ci", 1)):
         found = problems_of(spoil(flavor | {"database.databases[0].collation": collation}))
-        assert len([problem for problem in found if problem.severity == "error"]) == count
+        assert len([problem for problem in found if not problem.is_warning]) == count

@@ -130,7 +130,7 @@ def test_a_public_sql_port_requires_tls(
 @pytest.mark.parametrize("clients", ["none", "optional"])
 def test_a_user_who_keeps_plain_text_on_a_public_port_is_warned(clients: str) -> None:
     (warning,) = problems_of(spoil({**PUBLIC_READER, "database.tls.clients": clients}))
-    assert (warning.severity, warning.key) == ("warning", "database.tls.clients")
+    assert (warning.key, warning.is_warning) == ("database.tls.clients", True)
     assert "public port 6447" in warning.text
 
 
@@ -176,8 +176,8 @@ def test_what_members_run_is_in_the_state(state: list[dict[str, Any]], runs: Mem
 def test_going_from_required_to_none_in_one_step_is_refused() -> None:
     runs = MemberTls(clients="required", members="none")
     problems = problems_of(spoil({"database.tls.clients": "none"}), tls=runs)
-    assert [
-        "set it to optional first" in problem.text for problem in problems if problem.severity == "error"
-    ] == [True]
+    assert ["set it to optional first" in problem.text for problem in problems if not problem.is_warning] == [
+        True
+    ]
     assert chosen({}, runs) == ("required", "none"), "also when the key is taken out"
     assert chosen({"database.tls.clients": "optional"}, runs) == ("optional", "none")

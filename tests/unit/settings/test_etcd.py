@@ -26,7 +26,7 @@ ON = {"servers.count": 5, "etcd.enabled": True}
     ],
 )
 def test_a_mistake_is_refused_under_its_key(changes: dict[str, Any], key: str, words: str) -> None:
-    found = [problem for problem in problems_of(spoil({**ON, **changes})) if problem.severity == "error"]
+    found = [problem for problem in problems_of(spoil({**ON, **changes})) if not problem.is_warning]
     assert [problem.key for problem in found] == [key]
     assert words in str(found[0])
 
@@ -52,7 +52,7 @@ def test_an_upgrade_may_not_skip_a_required_release(runs: str, wanted: str, firs
     found = [
         problem
         for problem in problems_of(changes, images={"etcd.image": name + runs})
-        if problem.severity == "error"
+        if not problem.is_warning
     ]
     assert [problem.key for problem in found] == (["etcd.image"] if first else [])
     assert all(f"set {name}{first} first" in problem.text for problem in found)

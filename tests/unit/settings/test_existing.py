@@ -71,7 +71,7 @@ def test_the_list_alone_is_a_whole_configuration() -> None:
     ],
 )
 def test_one_mistake_is_one_message(changes: dict[str, Any], key: str, words: str) -> None:
-    (problem,) = [problem for problem in problems_of(spoil(changes, LISTED)) if problem.severity == "error"]
+    (problem,) = [problem for problem in problems_of(spoil(changes, LISTED)) if not problem.is_warning]
     assert problem.key == key
     assert words in problem.text
     assert "geheim" not in str(problem)

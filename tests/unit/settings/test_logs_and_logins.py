@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from galera_swarm.settings import my_cnf
-from tests.unit.settings.config import NO_BACKUPS, each_refused, problems_of, sound, spoil
+from tests.unit.settings.config import NO_BACKUPS, each_refused, malformed, problems_of, sound, spoil
 
 PERCONA = {"database.flavor": "percona-xtradb-cluster"}
 PASSED_ON = {"loadBalancer": {"enabled": True, "clientAddress": True}, "network.subnet": "172.16.100.0/24"}
@@ -89,8 +89,9 @@ def test_a_host_that_clients_cannot_match_is_a_warning(host: str, more: dict[str
     ],
 )
 def test_the_users_own_options_count(changes: dict[str, Any], option: str, value: str | None) -> None:
-    options, faults = my_cnf.read(sound(spoil(changes)).my_cnf)
-    assert faults == []
+    text = sound(spoil(changes)).my_cnf
+    assert malformed(text) == []
+    options = my_cnf.read(text)
     assert {entry.name.replace("-", "_"): entry.value for entry in options}.get(option) == value
 
 

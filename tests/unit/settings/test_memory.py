@@ -91,7 +91,7 @@ def test_kept_connections_that_do_not_fit_get_a_warning() -> None:
 )
 def test_a_pool_inside_the_reserve_is_refused_unless_it_runs(given: dict[str, Any], most: int) -> None:
     (error,) = problems_of(spoil(given), images={})
-    assert error.severity == "error"
+    assert not error.is_warning
     assert f"must be {most} or less" in error.text
     running = sound(spoil(given), images={}, sizes=(given["database.bufferPoolMb"], 25))
     assert running.backup.enabled

@@ -62,7 +62,7 @@ LOGIN: dict[str, Any] = {"monitoring.alerts.mail.user": "me", "monitoring.alerts
 )
 def test_a_mistake_is_refused_under_its_key(changes: dict[str, Any], key: str, words: str) -> None:
     (found,) = problems_of(spoil({**ON, **changes}))
-    assert (found.key, found.severity) == (key, "error")
+    assert (found.key, found.is_warning) == (key, False)
     assert words in str(found)
     assert "é" not in str(found)
 
@@ -121,5 +121,5 @@ def test_the_writer_alternates_between_two_members() -> None:
 )
 def test_a_container_does_not_reach_its_server_as_localhost(changes: dict[str, Any], key: str) -> None:
     (found,) = problems_of(spoil({**ON, **changes}))
-    assert (found.key, found.severity) == (key, "warning")
+    assert (found.key, found.is_warning) == (key, True)
     assert "8080" not in str(found), "it may hold a key"

@@ -31,9 +31,14 @@ FREE = [
 ]
 
 
+def faults(text: str) -> list[tuple[int, str]]:
+    """Return the line that each problem names, and its text."""
+    return [(int(problem.text.split()[1]), problem.text) for problem in my_cnf.faults(text)]
+
+
 @pytest.mark.parametrize("text", FREE)
 def test_options_that_users_may_set_are_accepted(text: str) -> None:
-    assert my_cnf.faults(text) == []
+    assert faults(text) == []
 
 
 OWNED_SPELLINGS = [
@@ -87,9 +92,9 @@ OWNED_SPELLINGS = [
 
 @pytest.mark.parametrize("line", OWNED_SPELLINGS)
 def test_what_galera_swarm_sets_is_refused_in_every_spelling(line: str) -> None:
-    (fault,) = [fault for fault in my_cnf.faults(f"[mysqld]\n\n{line}\n") if "not allowed" in fault.text]
-    assert fault.line == 3
-    assert "geheim" not in fault.text
+    ((number, text),) = [fault for fault in faults(f"[mysqld]\n\n{line}\n") if "not allowed" in fault[1]]
+    assert number == 3
+    assert "geheim" not in text
 
 
 @pytest.mark.parametrize(
@@ -109,7 +114,7 @@ def test_the_key_to_use_instead_is_named(option: str, remedy: str) -> None:
 
 @pytest.mark.parametrize("group", ["mysqld", "server", "mariadb", "galera", "client", "sst", "mariadb-10.11"])
 def test_an_owned_option_is_refused_in_every_group(group: str) -> None:
-    assert my_cnf.faults(f"[{group}]\nsocket=/tmp/x\n")
+    assert faults(f"[{group}]\nsocket=/tmp/x\n")
 
 
 BROKEN = [
@@ -143,19 +148,19 @@ BROKEN = [
 
 @pytest.mark.parametrize(("text", "line", "words"), BROKEN)
 def test_malformed_lines_are_reported_by_number(text: str, line: int, words: str) -> None:
-    assert any(fault.line == line and words in fault.text for fault in my_cnf.faults(text))
+    assert any(number == line and words in reason for number, reason in faults(text))
 
 
 def test_every_faulty_line_is_reported() -> None:
     text = "port=1\n[mysqld]\nport=2\n\n!include x\ndatadir=/y\n"
-    assert [fault.line for fault in my_cnf.faults(text)] == [1, 1, 3, 5, 6]
+    assert [number for number, _ in faults(text)] == [1, 1, 3, 5, 6]
 
 
 @unhurried
 @given(st.text(max_size=400))
 def test_no_text_breaks_the_reader(text: str) -> None:
-    for fault in my_cnf.faults(text):
-        assert 1 <= fault.line <= text.count("\n") + 1
+    for number, _ in faults(text):
+        assert 1 <= number <= text.count("\n") + 1
 
 
 _MUST_NOT_PASS = sorted(
@@ -182,5 +187,5 @@ def spellings(draw: st.DrawFn) -> str:
 @unhurried
 @given(spellings(), st.sampled_from(["\n", "\r\n"]), st.sampled_from(["mysqld", "galera", "client-server"]))
 def test_no_spelling_of_an_owned_option_gets_through(line: str, end: str, group: str) -> None:
-    found = my_cnf.faults(f"[{group}]{end}{line}{end}")
-    assert any(fault.line == 2 and "not allowed" in fault.text for fault in found)
+    found = faults(f"[{group}]{end}{line}{end}")
+    assert any(number == 2 and "not allowed" in reason for number, reason in found)

@@ -64,4 +64,4 @@ def test_one_for_another_server_is_refused(given: dict[str, str], words: str) ->
 
 def test_a_name_without_a_certificate_is_refused() -> None:
     found = problems_of(spoil({"database.tls.serverName": "sql.example"}))
-    assert [problem.key for problem in found if problem.severity != "warning"] == ["database.tls.serverName"]
+    assert [problem.key for problem in found if not problem.is_warning] == ["database.tls.serverName"]

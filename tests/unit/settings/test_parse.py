@@ -51,7 +51,7 @@ MISTAKES: list[tuple[dict[str, Any], str]] = [
 def test_every_mistake_is_reported_and_nothing_else(chosen: set[int]) -> None:
     changes = {path: value for index in chosen for path, value in MISTAKES[index][0].items()}
     wanted = {MISTAKES[index][1] for index in chosen}
-    reported = {problem.key for problem in problems_of(spoil(changes)) if problem.severity == "error"}
+    reported = {problem.key for problem in problems_of(spoil(changes)) if not problem.is_warning}
     assert reported == wanted
     assert isinstance(parse(spoil(changes), "dev", SOUND_ROOT), Settings) == (not wanted)
 
@@ -220,7 +220,7 @@ _NAMES = [
 def test_no_configuration_breaks_the_parser(raw: dict[str, Any]) -> None:
     outcome = parse(raw, "dev", SOUND_ROOT, secret_keys=set())
     if isinstance(outcome, list):
-        assert any(problem.severity == "error" for problem in outcome)
+        assert any(not problem.is_warning for problem in outcome)
 
 
 @st.composite

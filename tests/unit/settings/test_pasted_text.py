@@ -33,7 +33,7 @@ def test_a_file_of_windows_reaches_the_members_as_it_was_written(arrived: str) -
 )
 def test_a_file_in_another_encoding_fails_the_checks_of_its_key(key: str, written: str, arrive) -> None:
     found = problems_of(spoil({key: arrive(written)}))
-    assert {problem.key for problem in found if problem.severity == "error"} == {key}
+    assert {problem.key for problem in found if not problem.is_warning} == {key}
 
 
 def test_old_line_ends_become_new_ones() -> None:

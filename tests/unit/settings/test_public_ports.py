@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.settings.config import NO_BALANCER, problems_of, spoil
+from tests.unit.settings.config import NO_BALANCER, problems_of, severity_of, spoil
 
 OFFICE = {"port": 6447, "sources": ["192.0.2.0/24"]}
 BALANCER = {"loadBalancer.enabled": True}
@@ -33,5 +33,5 @@ BALANCER = {"loadBalancer.enabled": True}
 def test_public_ports(entries: list[dict[str, Any]], more: dict[str, Any], expected: list[str]) -> None:
     found = problems_of(spoil({"host.publicPorts": entries, **more}))
     assert [
-        f"{problem.severity} {problem.key.removeprefix('host.publicPorts')}" for problem in found
+        f"{severity_of(problem)} {problem.key.removeprefix('host.publicPorts')}" for problem in found
     ] == expected

@@ -7,7 +7,7 @@ import pytest
 
 from components.monitoring.messages import alertmanager
 from galera_swarm.settings.model.monitoring import Alerts
-from tests.unit.settings.config import problems_of, spoil
+from tests.unit.settings.config import problems_of, severity_of, spoil
 
 SLACK = "https://hooks.slack.com/services/T0/B0/hush"
 DISCORD = "https://discord.com/api/webhooks/0/hush"
@@ -56,7 +56,8 @@ def reported(alerts: dict[str, str], **monitoring: str) -> list[tuple[str, str, 
     found = problems_of(spoil({"monitoring": {"enabled": True, "alerts": alerts, **monitoring}}))
     assert "hush" not in str(found)
     return [
-        (problem.key.removeprefix("monitoring.alerts."), problem.severity, problem.text) for problem in found
+        (problem.key.removeprefix("monitoring.alerts."), severity_of(problem), problem.text)
+        for problem in found
     ]
 
 

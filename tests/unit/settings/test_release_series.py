@@ -23,7 +23,7 @@ EVERYTHING: dict[str, Any] = {
 
 def warnings(changes: dict[str, Any], today: date = NOW, **options: Any) -> dict[str, str]:
     found = problems_of(spoil(changes), today=today, **options)
-    assert {problem.severity for problem in found} <= {"warning"}, list(map(str, found))
+    assert all(problem.is_warning for problem in found), list(map(str, found))
     texts: dict[str, list[str]] = {}
     for problem in found:
         texts.setdefault(problem.key, []).append(problem.text)

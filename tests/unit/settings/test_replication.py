@@ -38,7 +38,7 @@ ON = {
     ],
 )
 def test_refused(changes: dict[str, Any], key: str, words: str) -> None:
-    errors = [problem for problem in problems_of(spoil(ON | changes)) if problem.severity == "error"]
+    errors = [problem for problem in problems_of(spoil(ON | changes)) if not problem.is_warning]
     assert [error.key for error in errors if words in error.text] == [key]
 
 

@@ -286,7 +286,7 @@ WARNED: list[tuple[str, dict[str, Any], str, str]] = [
 )
 def test_what_may_work_is_a_warning_and_stops_nothing(changes: dict[str, Any], key: str, words: str) -> None:
     (warning,) = sound(spoil(changes)).warnings
-    assert (warning.key, warning.severity) == (key, "warning")
+    assert (warning.key, warning.is_warning) == (key, True)
     assert words in warning.text
 
 

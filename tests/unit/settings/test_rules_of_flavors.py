@@ -18,7 +18,7 @@ def percona(**more: Any) -> Settings:
 
 def test_the_untested_flavor_gets_a_warning() -> None:
     (warning,) = percona().warnings
-    assert (warning.key, warning.severity) == ("database.flavor", "warning")
+    assert (warning.key, warning.is_warning) == ("database.flavor", True)
     assert "never been tested" in warning.text
 
 
@@ -107,7 +107,7 @@ REFUSED: list[tuple[str, dict[str, Any], str, str]] = [
 )
 def test_a_mistake_is_refused(tmp_path: Path, changes: dict[str, Any], key: str, words: str) -> None:
     found = problems_of(spoil(PERCONA | changes), tmp_path)
-    errors = [(problem.key, problem.text) for problem in found if problem.severity == "error"]
+    errors = [(problem.key, problem.text) for problem in found if not problem.is_warning]
     assert [error_key for error_key, _ in errors] == [key], errors
     assert words in errors[0][1]
 

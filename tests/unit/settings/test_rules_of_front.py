@@ -190,7 +190,7 @@ def test_ports_of_disabled_services_are_free() -> None:
 
 def test_a_public_port_gets_a_warning() -> None:
     (warning,) = problems_of(spoil({**BALANCER, "loadBalancer.public": ["reader"]}))
-    assert (warning.severity, warning.key) == ("warning", "loadBalancer.public[0]")
+    assert (warning.key, warning.is_warning) == ("loadBalancer.public[0]", True)
     assert "whole internet" in warning.text
     assert "writes while it falls back to the writer" in warning.text
 
@@ -202,14 +202,14 @@ def test_a_public_port_gets_a_warning() -> None:
 def test_a_site_open_to_the_world_gets_a_warning(changes: dict[str, Any], words: str) -> None:
     found = problems_of(spoil({**SITE, "wordpress.public": True, **changes}))
     (warning,) = [problem for problem in found if problem.key == "wordpress.public"]
-    assert warning.severity == "warning"
+    assert warning.is_warning
     assert words in warning.text
-    assert not [problem for problem in found if problem.severity == "error"]
+    assert not [problem for problem in found if not problem.is_warning]
 
 
 def test_start_empty_gets_a_warning() -> None:
     (warning,) = problems_of(spoil({**SITE, "wordpress.uploads.startEmpty": True}))
-    assert (warning.severity, warning.key) == ("warning", "wordpress.uploads.startEmpty")
+    assert (warning.key, warning.is_warning) == ("wordpress.uploads.startEmpty", True)
     assert "remove it after" in warning.text
 
 

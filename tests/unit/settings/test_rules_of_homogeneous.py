@@ -127,12 +127,12 @@ def test_members_are_called_by_their_servers() -> None:
 
 def test_one_member_stands_alone_without_etcd() -> None:
     changes = {"database.mode": "homogeneous", "database.members": 1}
-    assert [problem for problem in problems_of(spoil(changes)) if problem.severity == "error"] == []
+    assert [problem for problem in problems_of(spoil(changes)) if not problem.is_warning] == []
 
 
 def test_names_that_get_too_long() -> None:
     changes = {**EQUAL, "database.clusterName": "c" * 32, "servers.hostnamePrefix": "h" * 32}
-    found = [problem.key for problem in problems_of(spoil(changes)) if problem.severity == "error"]
+    found = [problem.key for problem in problems_of(spoil(changes)) if not problem.is_warning]
     assert "database.clusterName" in found
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from galera_swarm.settings.checks import init_scripts
 from galera_swarm.settings.validation import validate
-from tests.unit.settings.config import MISSING, problems_of, spoil
+from tests.unit.settings.config import MISSING, problems_of, severity_of, spoil
 
 TABLE = b"CREATE TABLE shop.t (a INT);\n"
 DUMP = """\
@@ -75,7 +75,7 @@ def reported(root: Path, name: str, text: bytes, **changes: object) -> list[str]
         root,
     )
     assert all(problem.key == "database.initScripts" for problem in found)
-    return [f"{problem.severity}: {problem}" for problem in found]
+    return [f"{severity_of(problem)}: {problem}" for problem in found]
 
 
 @pytest.mark.parametrize(

@@ -79,7 +79,7 @@ SMALL_NETWORK = {"network.subnet": "172.16.100.0/28", "etcd.enabled": True, **NO
 def test_room_for_all_but_their_replacements_is_a_warning() -> None:
     settings = sound(spoil({**SMALL_NETWORK, "servers.count": 5}))
     found = [warning for warning in settings.warnings if warning.key == "network.subnet"]
-    assert [problem.severity for problem in found] == ["warning"]
+    assert [problem.is_warning for problem in found] == [True]
     assert "should be a /27" in found[0].text
 
 
@@ -96,7 +96,7 @@ def test_everything_at_once_fits_where_there_is_room(prefix: int) -> None:
 def test_the_prefix_that_is_offered_is_taken(count: int, prefix: int) -> None:
     given_subnet = {"servers.count": count, "network.subnet": f"192.168.0.0/{prefix}"}
     for problem in problems_of(spoil(given_subnet)):
-        if problem.severity == "error":
+        if not problem.is_warning:
             (offered,) = re.findall(r"must be a /(\d+) or larger", problem.text)
             sound(spoil({**given_subnet, "network.subnet": f"192.168.0.0/{offered}"}))
             assert int(offered) < prefix

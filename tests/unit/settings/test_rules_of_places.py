@@ -102,7 +102,7 @@ def test_no_host_carries_a_majority_of_servers_that_are_all_kept_apart(count: in
 def test_a_partly_spread_stack_is_warned_of_the_other_servers() -> None:
     own = {"db-1": {"spread": True}}
     (problem,) = sound(spoil({"servers.spread": False, "servers.overrides": own})).warnings
-    assert (problem.key, problem.severity) == ("servers.spread", "warning")
+    assert (problem.key, problem.is_warning) == ("servers.spread", True)
     assert "db-1, db-2, db-3" in problem.text
 
 

@@ -8,7 +8,7 @@ import pytest
 from galera_swarm.sandbox.api import offers
 from galera_swarm.settings import catalogue
 from galera_swarm.settings.model.servers import Servers
-from tests.unit.settings.config import MISSING, Refused, each_refused, problems_of, sound, spoil
+from tests.unit.settings.config import MISSING, Refused, each_refused, problems_of, severity_of, sound, spoil
 
 NOW = date(2026, 12, 22)
 UUID = "2d8a2a8e-7d0f-4b9a-9b62-0d0a1c8d6f10"
@@ -270,7 +270,7 @@ def test_a_system_that_is_sold_no_more_is_named_before_an_order(
 ) -> None:
     raw = spoil({"servers.overrides.db-2.os": code})
     found = {
-        problem.severity: problem.text
+        severity_of(problem): problem.text
         for problem in problems_of(raw, today=today, images=images)
         if "os" in problem.key
     }
@@ -299,5 +299,5 @@ def test_what_the_cloud_is_phasing_out_is_a_warning(changes: dict[str, str], wor
     (problem,) = [
         problem for problem in problems_of(spoil(changes), today=date(2026, 12, 1)) if problem.key in changes
     ]
-    assert problem.severity == "warning"
+    assert problem.is_warning
     assert words in problem.text

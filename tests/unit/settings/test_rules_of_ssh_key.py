@@ -8,7 +8,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
 from components.ssh_key import SshKeyFileError, key_pair
 from galera_swarm.settings import Problem
-from tests.unit.settings.config import problems_of, sound, spoil
+from tests.unit.settings.config import problems_of, severity_of, sound, spoil
 
 RSA = rsa.generate_private_key(public_exponent=65537, key_size=2048)
 EC = ec.generate_private_key(ec.SECP256R1())
@@ -68,7 +68,7 @@ def test_an_existing_key_file_must_open_without_a_passphrase(
     tmp_path: Path, content: bytes, words: str | None
 ) -> None:
     found = found_with(content, tmp_path)
-    assert [(problem.key, problem.severity) for problem in found] == (
+    assert [(problem.key, severity_of(problem)) for problem in found] == (
         [] if words is None else [("cloud.sshKeyFile", "error")]
     )
     assert words is None or words in found[0].text

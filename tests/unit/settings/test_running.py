@@ -81,7 +81,7 @@ def test_checks_use_the_running_version() -> None:
 
 def test_data_of_one_flavor_is_not_given_to_the_other() -> None:
     found = problems_of(spoil({"database.flavor": "percona-xtradb-cluster"}), images=OLD)
-    (text,) = [problem.text for problem in found if problem.severity == "error"]
+    (text,) = [problem.text for problem in found if not problem.is_warning]
     assert "set database.flavor to mariadb" in text
 
 

@@ -11,7 +11,7 @@ from galera_swarm.settings.checks.backup import UNSEEN_PASSWORD
 from galera_swarm.settings.checks.cloud import open_secrets
 from galera_swarm.settings.problems import join
 from galera_swarm.settings.shape import read_shape
-from tests.unit.settings.config import spoil
+from tests.unit.settings.config import severity_of, spoil
 
 SECRETS = [[0 if step == "[]" else step for step in key.path] for key in schema.all_keys() if key.secret]
 DEPLOYED = {"database.image": "mariadb:11.8"}
@@ -27,7 +27,7 @@ def holding(path: list[Any], value: Any) -> Any:
 def test_plain_text_is_refused_for_a_new_stack_and_a_warning_for_a_deployed_one(path: list[Any]) -> None:
     def found(**facts: Any) -> list[tuple[str, str]]:
         context = Context(config=holding(path, "hidden"), stack="prod", root=Path(), **facts)
-        return [(problem.key, problem.severity) for problem in open_secrets(context)]
+        return [(problem.key, severity_of(problem)) for problem in open_secrets(context)]
 
     assert found(secret_keys=(), running={}) == [(join(path), "error")]
     assert found(secret_keys=(), running=DEPLOYED) == [(join(path), "warning")]

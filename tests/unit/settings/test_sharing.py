@@ -120,7 +120,7 @@ def test_an_image_is_a_reference_with_a_version(section: str, on: dict[str, Any]
     key = f"{section}.image"
     assert_refused({**on, key: "an image!"}, key, "must be an image reference, such as", tmp_path)
     (warning,) = sound(spoil({**on, key: "registry.example.com/own"})).warnings
-    assert (warning.key, warning.severity) == (key, "warning")
+    assert (warning.key, warning.is_warning) == (key, True)
     assert "has no tag" in warning.text
 
 

@@ -105,7 +105,7 @@ def test_accepts(changes: dict[str, Any]) -> None:
 @pytest.mark.parametrize("line", ["wsrep_auto_increment_control = ON", "loose-wsrep-auto-increment-control"])
 def test_id_steps_have_no_effect_with_one_writer(line: str) -> None:
     (problem,) = problems_of(spoil({"database.myCnf": f"[mysqld]\n{line}\n"}))
-    assert (problem.key, problem.severity) == ("database.myCnf", "warning")
+    assert (problem.key, problem.is_warning) == ("database.myCnf", True)
     assert "line 2 has no effect" in problem.text
 
 
@@ -121,7 +121,7 @@ def test_a_port_that_is_held_until_the_end_of_the_run_is_refused(
     changes: dict[str, Any], runs: Deployed, key: str, words: str
 ) -> None:
     (problem,) = problems_of(spoil(changes), ports=runs)
-    assert (problem.key, problem.severity) == (key, "error")
+    assert (problem.key, problem.is_warning) == (key, False)
     assert words in problem.text
 
 

@@ -80,7 +80,7 @@ def screen(names: list[str], found: Survey) -> list[str]:
         lines.append(f"{name}:" if own else f"{name}: ok")
         for finding in own:
             lines.append(
-                f"  {'warning' if finding.is_warning else 'PROBLEM'}  {finding.check}: {finding.problem}"
+                f"  {'warning' if finding.is_warning else 'PROBLEM'}  {finding.check}: {finding.text}"
             )
             lines.append(f"           fix: {finding.fix}")
     counts = (_counted(len(found.problems), "problem"), _counted(len(found.warnings), "warning"))
@@ -90,8 +90,13 @@ def screen(names: list[str], found: Survey) -> list[str]:
 def document(names: list[str], found: Survey) -> dict[str, object]:
     """Return the findings as JSON."""
     findings = [
-        {key: getattr(finding, key) for key in ("server", "check", "problem", "fix")}
-        | {"severity": "warning" if finding.is_warning else "problem"}
+        {
+            "server": finding.server,
+            "check": finding.check,
+            "problem": finding.text,
+            "fix": finding.fix,
+            "severity": "warning" if finding.is_warning else "problem",
+        }
         for finding in found.findings
     ]
     return {"format": 1, "healthy": not found.problems, "servers": names, "findings": findings}

@@ -45,7 +45,7 @@ def _findings(diagnosis: Diagnosis) -> Iterator[Finding]:
     `status` names a missing leader and differing clocks once for the stack, and `doctor` by server.
     """
     for fault in diagnosis.findings():
-        yield replace(fault, problem=printable(fault.problem))
+        yield replace(fault, text=printable(fault.text))
     for name, seen in diagnosis.surveys.items():
         if seen.local and seen.local.is_leaderless and not diagnosis.manager:
             yield Finding(name, "swarm", "the swarm does not have a leader", _NO_LEADER)

@@ -115,8 +115,8 @@ def _plan_servers(stack: DeployedStack, diagnosis: Diagnosis, leaking: list[str]
             plan.repairs.append(node_repair(fault, diagnosis, stack.resources()))
         elif fault.remedy is Remedy.FIREWALL:
             plan.repairs.insert(0, firewall_repair(fault, servers[fault.server]))
-        elif fault.remedy is Remedy.RESTART and not LOST_PORT_ERROR.search(fault.problem):
-            stuck.setdefault(fault.server, fault.problem)
+        elif fault.remedy is Remedy.RESTART and not LOST_PORT_ERROR.search(fault.text):
+            stuck.setdefault(fault.server, fault.text)
     for fault in broken:  # it would not come back, and the others would wait for it
         stuck.pop(fault.server, None)
     try:

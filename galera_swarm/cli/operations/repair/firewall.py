@@ -26,4 +26,4 @@ def firewall_repair(fault: Fault, host: Host) -> Repair:
         with connect(host.target(), deadline_seconds=SSH_SECONDS) as session:
             session.must("sh -s", stdin=_LOAD, doing="loading the firewall's rules", timeout_seconds=120)
 
-    return Repair(fault=f"{host.name}: {fault.problem}", action="they are loaded again", carry_out=load)
+    return Repair(fault=f"{host.name}: {fault.text}", action="they are loaded again", carry_out=load)

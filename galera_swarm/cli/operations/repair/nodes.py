@@ -50,7 +50,7 @@ def node_repair(fault: Fault, diagnosis: Diagnosis, resources: Sequence[Resource
 
     own = resources_of(server, resources)
     return Repair(
-        fault=f"{server}: {fault.problem}",
+        fault=f"{server}: {fault.text}",
         action="it becomes a node as declared, and keeps its data",
         carry_out=remove_former_nodes,
         refresh=[

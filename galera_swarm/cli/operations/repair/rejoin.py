@@ -94,7 +94,7 @@ class Rejoin:
             surveys = dict(zip(servers, pool.map(_survey, servers.values()), strict=True))
         own = surveys.pop(self.host.name)
         others = Diagnosis(self.outputs, surveys)
-        obstacles = [f"{fault.server}: {fault.problem}" for fault in others.faults()]
+        obstacles = [f"{fault.server}: {fault.text}" for fault in others.faults()]
         obstacles += self.health() if others.manager else ["the other servers have no swarm leader"]
         obstacles = obstacles or [*self._only_here(own, others.swarm)]
         return NotYet("; ".join(obstacles)) if obstacles else own

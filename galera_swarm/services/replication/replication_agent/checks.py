@@ -6,17 +6,17 @@ these checks before the copy, periodically while it replicates, and before a cut
 
 from collections.abc import Sequence
 
+from galera_swarm.services.agent_common.failed_check import FailedCheck
+
 from .checks_catalog import occupied, read_schema
 from .checks_facts import read_cluster, read_source
-from .checks_rules import Finding, listed, server_findings, unfit_cluster
+from .checks_rules import listed, server_findings, unfit_cluster
 from .checks_schema import schema_findings
 from .checks_settings import settings_findings
 from .server import Server, is_stack, user_databases
 
-__all__ = ["Finding", "collisions", "examine"]
 
-
-def examine(source: Server, member: Server, wanted: Sequence[str]) -> list[Finding]:
+def examine(source: Server, member: Server, wanted: Sequence[str]) -> list[FailedCheck]:
     """Return every problem at once, errors first. `wanted` names the databases, or is empty for all."""
     cluster = read_cluster(member)
     if unfit := unfit_cluster(cluster):
@@ -29,11 +29,11 @@ def examine(source: Server, member: Server, wanted: Sequence[str]) -> list[Findi
     return sorted(findings, key=lambda finding: finding.is_warning)
 
 
-def collisions(source: Server, member: Server, wanted: Sequence[str]) -> list[Finding]:
+def collisions(source: Server, member: Server, wanted: Sequence[str]) -> list[FailedCheck]:
     """Report databases to be copied that are not empty on the cluster."""
     names = occupied(member).intersection(user_databases(source, wanted))
     text = (
         f"These databases are not empty on the cluster, and the copy overwrites nothing: {listed(names)}."
         " Drop them there with DROP DATABASE, or leave them out of database.replicateFrom.databases."
     )
-    return [Finding(text)] if names else []
+    return [FailedCheck(text)] if names else []

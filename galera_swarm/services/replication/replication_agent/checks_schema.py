@@ -7,11 +7,12 @@ A `Shape` has the facts about a table that the SQL of its fix needs.
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
+from galera_swarm.services.agent_common.failed_check import FailedCheck
 from galera_swarm.services.agent_common.masking import printable
 
 from . import checks_statements as statements
 from .checks_catalog import Schema
-from .checks_rules import Finding, listed
+from .checks_rules import listed
 from .checks_statements import Shape
 
 #: What cannot be replicated, and its fix on the source: a statement for each table, or a pattern that only
@@ -50,7 +51,7 @@ _ON_GALERA = (
 _OTHER_TYPES = {"json": "LONGTEXT", "geomcollection": "GEOMETRY"}
 
 
-def schema_findings(schema: Schema, *, is_stack: bool = False) -> Iterator[Finding]:
+def schema_findings(schema: Schema, *, is_stack: bool = False) -> Iterator[FailedCheck]:
     """Yield one finding for each kind of problem, however many tables have it."""
     for engine, names in sorted(schema.engines.items()):
         yield _rebuild(schema, f"Tables with {engine} instead of InnoDB", names, statements.to_innodb)
@@ -62,7 +63,7 @@ def schema_findings(schema: Schema, *, is_stack: bool = False) -> Iterator[Findi
         fix = f"ALTER TABLE … MODIFY … {_OTHER_TYPES.get(kind, 'LONGBLOB')}"
         yield _refusal(f"Columns of type {kind.upper()}, which does not replicate to the cluster", names, fix)
     for function, names in sorted(schema.functions.items()):
-        yield Finding(
+        yield FailedCheck(
             f"The cluster lacks the function {function.upper()}, which these views, defaults, generated"
             f" columns or constraints use: {listed(names)}. Rewrite or drop them on the source."
         )
@@ -73,45 +74,45 @@ def schema_findings(schema: Schema, *, is_stack: bool = False) -> Iterator[Findi
             else statements.convert_database(name)
             for name in names
         )
-        yield Finding(
+        yield FailedCheck(
             f"The cluster lacks the collation {collation} of {listed(names)}. Choose a newer database.image,"
             f" or run on the source:{_lines(fixes)}"
         )
     for database, names in sorted(schema.outside.items()):
-        yield Finding(
+        yield FailedCheck(
             f"Foreign keys or views refer to the database {listed([database])}, which is not replicated:"
             f" {listed(names)}. Add it to database.replicateFrom.databases, or drop these on the source."
         )
     yield from _account_findings(schema)
 
 
-def _account_findings(schema: Schema) -> Iterator[Finding]:
+def _account_findings(schema: Schema) -> Iterator[FailedCheck]:
     for role, names in sorted(schema.displaced.items()):
-        yield Finding(
+        yield FailedCheck(
             f"The cluster has no roles, so these would run as the account {listed([role])}@% instead of the"
             f" role of that name: {listed(names)}. Give them another DEFINER, or rename the account."
         )
     if schema.roles:
-        yield Finding(
+        yield FailedCheck(
             "Accounts get the privileges of these roles directly, and SET ROLE fails on the cluster:"
             f" {listed(name.removesuffix('@%') for name in schema.roles)}. Remove it from your applications.",
             is_warning=True,
         )
     for definer, names in sorted(schema.definers.items()):
-        yield Finding(
+        yield FailedCheck(
             f"The definer {listed([definer])} is not copied, so these will fail on the cluster:"
             f" {listed(names)}. Declare the account in database.users, or give them another DEFINER.",
             is_warning=True,
         )
     for definer, names in sorted(schema.unprivileged.items()):
-        yield Finding(
+        yield FailedCheck(
             f"The definer {listed([definer])} lacks TRIGGER or EVENT on the cluster, so these will fail after"
             f" the cutover, and so will the writes that fire them: {listed(names)}. Give them another"
             " DEFINER, or add the privilege in database.users.",
             is_warning=True,
         )
     if schema.bound_accounts:
-        yield Finding(
+        yield FailedCheck(
             f"These accounts are limited to certain hosts: {listed(schema.bound_accounts)}. Members see"
             " the load balancer's address, not the client's. On the source, run for each that clients use:"
             " RENAME USER … TO …@'%';",
@@ -119,7 +120,7 @@ def _account_findings(schema: Schema) -> Iterator[Finding]:
         )
 
 
-def _of_feature(schema: Schema, feature: str, names: list[str]) -> Finding:
+def _of_feature(schema: Schema, feature: str, names: list[str]) -> FailedCheck:
     what, fix = FEATURES[feature]
     if feature == "encryption" and schema.is_mysql:
         fix = "ALTER TABLE {} ENCRYPTION='N'"
@@ -127,29 +128,31 @@ def _of_feature(schema: Schema, feature: str, names: list[str]) -> Finding:
         if "{}" not in fix:
             return _refusal(what, names, fix)
         fixes = (f"{fix.format(schema.shapes[name].name)};" for name in names)
-        return Finding(f"{what}: {listed(names)}. On the source, run:{_lines(fixes)}")
+        return FailedCheck(f"{what}: {listed(names)}. On the source, run:{_lines(fixes)}")
     if feature == "no primary key":
         return _rebuild(schema, what, names, fix)
     deletions = _lines(fix(schema.shapes[name]) for name in names)
-    return Finding(f"{what}: {listed(names)}. On the source, run this, which deletes the history:{deletions}")
+    return FailedCheck(
+        f"{what}: {listed(names)}. On the source, run this, which deletes the history:{deletions}"
+    )
 
 
-def _rebuild(schema: Schema, what: str, names: list[str], fix: Callable[[Shape], str]) -> Finding:
+def _rebuild(schema: Schema, what: str, names: list[str], fix: Callable[[Shape], str]) -> FailedCheck:
     """Return the finding for tables that need InnoDB or a key. Versioned ones must be replaced."""
     text = f"{what}: {listed(names)}."
     if schema.is_galera:
-        return Finding(f"{text} {_ON_GALERA}")
+        return FailedCheck(f"{text} {_ON_GALERA}")
     if versioned := [name for name in names if schema.shapes[name].is_versioned]:
         text += (
             f" Replace these system-versioned ones with InnoDB tables that have a key: {listed(versioned)}."
         )
     fixes = _lines(fix(schema.shapes[name]) for name in names if not schema.shapes[name].is_versioned)
-    return Finding(f"{text} On the source, run:{fixes}" if fixes else text)
+    return FailedCheck(f"{text} On the source, run:{fixes}" if fixes else text)
 
 
 def _lines(fixes: Iterable[str]) -> str:
     return "".join(f"\n{printable(statement)}" for statement in sorted(set(fixes)))
 
 
-def _refusal(what: str, names: list[str], fix: str) -> Finding:
-    return Finding(f"{what}: {listed(names)}. On the source, run for each: {fix};")
+def _refusal(what: str, names: list[str], fix: str) -> FailedCheck:
+    return FailedCheck(f"{what}: {listed(names)}. On the source, run for each: {fix};")

@@ -2,7 +2,8 @@
 
 from collections.abc import Iterator, Mapping
 
-from .checks_rules import Finding
+from galera_swarm.services.agent_common.failed_check import FailedCheck
+
 from .errors import ReplicationError
 from .server import Server
 from .zones import SYSTEM, as_offset, offsets
@@ -29,11 +30,11 @@ _IRRELEVANT_MODES = {"NO_AUTO_CREATE_USER", "", *_NOT_ADOPTED}
 _RECENT = slice(-4, None)
 
 
-def settings_findings(source: Server, member: Server) -> list[Finding]:
+def settings_findings(source: Server, member: Server) -> list[FailedCheck]:
     """Return the warnings, with the lines for `database.myCnf`."""
     results, defaults = _differences(source, member)
     return [
-        Finding(_advice(heading, differences), is_warning=True)
+        FailedCheck(_advice(heading, differences), is_warning=True)
         for heading, differences in (
             ("The cutover will refuse these settings, which change the results of applications", results),
             ("Applications will notice these in databases that they create", defaults),

@@ -38,7 +38,7 @@ def status(damages: Mapping[str, Damage]) -> tuple[StackNow, list[str]]:
 
 def sentences(findings: list[Finding], *, is_warning: bool) -> list[str]:
     found = (finding for finding in findings if finding.is_warning == is_warning and finding.check != "clock")
-    return [f"{finding.server}: {finding.problem}. {finding.fix}" for finding in found]
+    return [f"{finding.server}: {finding.text}. {finding.fix}" for finding in found]
 
 
 @pytest.mark.parametrize("words", PROBLEMS)
@@ -100,6 +100,6 @@ def test_a_flushed_filter_gives_both_findings_and_leaves_the_server_a_working_no
 
 def test_doctor_names_a_missing_leader_and_a_server_that_it_could_not_check() -> None:
     leaderless = dict.fromkeys(NAMES, Damage(swarm={"Cluster": None}))
-    assert {finding.problem for finding in doctor(leaderless)} == {"the swarm does not have a leader"}
+    assert {finding.text for finding in doctor(leaderless)} == {"the swarm does not have a leader"}
     (finding,) = diagnose({}, {"db-1": FakeServer("db-1", {})})
-    assert "were not checked" in finding.problem
+    assert "were not checked" in finding.text

@@ -60,7 +60,7 @@ def settings_with(mirror: Registry):
 
 def problems(settings, **options) -> list[str]:
     found = survey_existing(settings, settings.config.servers.existing, **options).problems
-    return [finding.problem for finding in found if finding.check == "image"]
+    return [finding.text for finding in found if finding.check == "image"]
 
 
 @pytest.mark.parametrize("wants_token", [False, True])

@@ -250,7 +250,7 @@ def test_a_key_that_only_paramiko_takes_is_a_problem(home: Path, mode: int, fixe
         login, session = Dialer(name="db-1", root=home, sessions=sessions, seconds=20).enter(entry, None)
         server = tried_with_openssh(examine("db-1", login, session, "echo end=yes"), home, is_new=True)
     assert [
-        finding.fix for finding in server.findings if not finding.is_warning and "db.pem" in finding.problem
+        finding.fix for finding in server.findings if not finding.is_warning and "db.pem" in finding.text
     ] == fixes
 
 

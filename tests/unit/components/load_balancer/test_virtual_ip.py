@@ -73,7 +73,7 @@ def test_every_server_has_its_own_priority_and_names_all_others(count: int) -> N
 )
 def test_what_shows_before_keepalived_runs(first: View, second: View, expected: list[str]) -> None:
     faults = list(unfit({"db-1": first, "db-2": second}, ADDRESS))
-    assert all(text in fault.problem for text, fault in zip(expected, faults, strict=True))
+    assert all(text in fault.text for text, fault in zip(expected, faults, strict=True))
 
 
 @pytest.mark.parametrize(
@@ -89,4 +89,4 @@ def test_what_shows_before_keepalived_runs(first: View, second: View, expected: 
 )
 def test_what_shows_afterwards(first: View, second: View, expected: list[str]) -> None:
     faults = list(broken({"db-1": first, "db-2": second}, ADDRESS))
-    assert all(text in fault.problem for text, fault in zip(expected, faults, strict=True))
+    assert all(text in fault.text for text, fault in zip(expected, faults, strict=True))
