@@ -22,6 +22,7 @@ from components.infrastructure import Infrastructure
 from galera_swarm.settings import Settings, sizing, writers
 from galera_swarm.settings.binary_log import SERVER_ID_VARIABLE
 from galera_swarm.settings.existing import recorded_numbers
+from galera_swarm.settings.stored import State
 from providers.galera import InitScripts
 
 #: Either mode; both have the same outputs.
@@ -51,6 +52,7 @@ def declare_database(
                 for name, number in recorded_numbers(settings.records).items()
                 if name not in infra.hosts
             ],
+            unstarted=_unstarted(settings),
         )
         return Galera(cluster.name, args, opts)
     etcd_access = _etcd_access(infra, etcd) if etcd is not None else None
@@ -62,6 +64,14 @@ def declare_database(
         ephemeral=ephemeral_members(settings),
     )
     return HomogeneousGalera(cluster.name, homogeneous, opts)
+
+
+def _unstarted(settings: Settings) -> list[str]:
+    """Return the members that are still to start on existing servers, as long as none has been Synced."""
+    state = State(settings.deployed)
+    if not settings.config.servers.existing or not settings.is_state_read or state.all(":SyncedMember"):
+        return []
+    return [member.name for member in settings.members if not state.container(member.name)]
 
 
 def _cluster(infra: Infrastructure) -> ClusterArgs:

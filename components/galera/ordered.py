@@ -16,7 +16,7 @@ from components.galera.datacenters import segment_variable
 from components.galera.member_files import CAPABILITIES, PROGRAM, STOP_GRACE, container_user, member_files
 from components.galera.python_volume import PYTHON_VOLUME, install_python
 from components.galera.trial import tried
-from components.galera.turns import Turns
+from components.galera.turns import Turns, unless
 from components.host import EngineSettings
 from components.infrastructure import ServiceHost
 from components.swarm_file import SwarmFile
@@ -43,6 +43,7 @@ class GaleraArgs:
 
     segments: the Galera segment of each host by its name; empty in one datacenter.
     leaving: members that this run removes at its end. Nothing waits for them, since they may be dead.
+    unstarted: members that have no service yet, in a stack that may have to start from kept data.
     """
 
     cluster: ClusterArgs
@@ -50,6 +51,7 @@ class GaleraArgs:
     port: int = 3306
     segments: Mapping[str, int] = field(default_factory=dict)
     leaving: Sequence[str] = ()
+    unstarted: Sequence[str] = ()
 
 
 class Galera(pulumi.ComponentResource):
@@ -101,8 +103,12 @@ class Galera(pulumi.ComponentResource):
         turns = Turns(len(args.hosts), validated.writer.apply(self._index), gone)
         service_ids: dict[int, pulumi.Output[str]] = {}
         tls = args.cluster.tls
+        bootstrap: ClusterBirth | None = None
         for index in range(len(args.hosts)):
             ahead = turns.ahead(index, self.synced)
+            if bootstrap and self._member(index) in args.unstarted:
+                ahead = unless(bootstrap.needs_peers, ahead)
+            just_before = turns.just_before(index, service_ids)
             engine = self._engine(index, [*self.prepared, ahead])
             tls_files = tls.write_to([args.hosts[index]], self) if tls else []
             needed = [
@@ -110,10 +116,10 @@ class Galera(pulumi.ComponentResource):
                 *tls_files,
                 *install_python(args.cluster.python_image, [args.hosts[index]], self),
             ]
-            service = self._service(index, [ahead, turns.just_before(index, service_ids), *needed])
+            service = self._service(index, [ahead, just_before, *needed])
             service_ids[index] = service.service_id
             self.services[self._member(index)] = service
-            if index == 0:
+            if bootstrap is None:
                 bootstrap = self._initial_bootstrap(turns.before_bootstrap(service))
                 self.cluster_uuid = bootstrap.cluster_uuid
             self.synced.append(self._readiness_check(index, engine, service, bootstrap, [absent, ahead]))

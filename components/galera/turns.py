@@ -39,6 +39,15 @@ def turns(members: int, last: int | None, gone: Collection[int] = ()) -> list[li
     return [*batches, *([index] for index in behind)]
 
 
+def unless(
+    skips: pulumi.Output[bool | None], ahead: pulumi.Output[pulumi.Resource]
+) -> pulumi.Output[pulumi.Resource]:
+    """Return the dependency `ahead`, or none of it if `skips` turns out true."""
+    return cast(
+        "pulumi.Output[pulumi.Resource]", skips.apply(lambda is_skipped: None if is_skipped else ahead)
+    )
+
+
 class Turns:
     """What each member waits for, as values for `depends_on`.
 

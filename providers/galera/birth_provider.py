@@ -3,6 +3,8 @@
 A permit is a file in the first member's volume that lets it create the cluster; the offer is that permit with
 the init scripts. The volume records the permit as unused (`permit`), as having created the data (`made_by`),
 and as used up (`born`). `history` is the cluster UUID of a volume's data.
+
+The data that `down` keeps on existing servers needs no bootstrap: its members start by crash recovery.
 """
 
 import hashlib
@@ -21,7 +23,7 @@ from providers.arguments import inputs_of, props_of
 from providers.galera.birth_offer import BirthOffer
 from providers.galera.errors import GaleraError
 from providers.galera.evidence import evidence, last_words
-from providers.galera.volume_state import NULL_UUID, VolumeState, read_volume_state
+from providers.galera.volume_state import NULL_UUID, VolumeState, is_stopped_cluster, read_volume_state
 from providers.patience import DATA_SECONDS, NotYet, Patience, size_text
 from providers.ssh import (
     CommandTimedOutError,
@@ -100,7 +102,7 @@ class ClusterBirthProvider(StatelessProvider):
     INPUTS: ClassVar = (*inputs_of(ClusterBirthArgs), "init_database", "declared_accounts")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Refuse if any member has data. Otherwise let the first bootstrap, and wait until it is Primary.
+        """Let the first member bootstrap, and wait until it is Primary. Data is refused, unless it is kept.
 
         The permit's ID is derived from the inputs, so an interrupted bootstrap is recognised and resumed.
         GaleraError reports which volume holds data, what the member waits for, or why it gave up. A failed
@@ -110,15 +112,21 @@ class ClusterBirthProvider(StatelessProvider):
         first = members[str(props["first"])]
         permit = permit_id(str(props["cluster_name"]), str(first["member"]), str(first["volume"]))
         states = _inspect_volumes(list(members.values()))
-        _refuse_data(str(props["first"]), states, permit)
-        uuid = _Bootstrap(first, permit, props).until_primary()
-        return CreateResult(permit, outs={**without_provider(props), "cluster_uuid": uuid})
+        own = states[str(props["first"])]
+        if is_stopped_cluster(str(props["first"]), states) and not own.permit:
+            found = {"cluster_uuid": own.history, "needs_peers": len(own.last_members) > 1}
+        else:
+            _refuse_data(str(props["first"]), states, permit)
+            found = {"cluster_uuid": _Bootstrap(first, permit, props).until_primary()}
+        return CreateResult(permit, outs={**without_provider(props), **found})
 
 
 class ClusterBirth(Resource, module="galera", name="ClusterBirth"):
     """The cluster's initial bootstrap and the resulting cluster UUID. Runs only once."""
 
     cluster_uuid: pulumi.Output[str]
+    needs_peers: pulumi.Output[bool | None]
+    """The data was kept, and its first member cannot start alone, because others stopped after it."""
 
     def __init__(self, name: str, args: ClusterBirthArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         scripts = args.init_scripts

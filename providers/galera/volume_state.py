@@ -73,6 +73,12 @@ class VolumeState:
         return self.view.split()[0] if self.view else ""
 
     @property
+    def last_members(self) -> set[str]:
+        """Return the members of its last Primary view; none unless that view belongs to its data."""
+        words = self.view.split()
+        return {*words[2].split(",")} if len(words) == 3 and words[0] == self.history else set()
+
+    @property
     def is_blank(self) -> bool:
         """Return whether the volume holds nothing that could be a cluster's data."""
         return not (self.has_tables or self.history or self.made_by or self.born or self.permit)
@@ -90,6 +96,23 @@ class VolumeState:
         if self.permit:
             parts.append(f"unused permit {self.permit}")
         return ", ".join(parts) or "no data"
+
+
+def is_stopped_cluster(first: str, states: Mapping[str, VolumeState]) -> bool:
+    """Return whether the volumes, by member, are those of one cluster that has run with these members.
+
+    Each volume with data must have been in that cluster under its present name, because crash recovery goes
+    by names. The members that were still there when `first` stopped must have their data.
+    """
+    holders = {member: state for member, state in states.items() if not state.is_blank}
+    return (
+        first in holders
+        and holders[first].last_members <= holders.keys()
+        and all(
+            state.has_tables and state.history == holders[first].history and member in state.last_members
+            for member, state in holders.items()
+        )
+    )
 
 
 def locating(member: Mapping[str, Any]) -> str:

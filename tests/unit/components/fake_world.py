@@ -8,6 +8,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 _CERTIFICATE_DAYS = 730
+_CLUSTER_UUID = "5f0c3ad2-c6f2-11f0-9d6e-0242ac110002"
 
 
 def _in_days(days: int) -> str:
@@ -20,6 +21,7 @@ class World:
 
     authority_until, certificates_until: when what is signed now ends; by the first also what lives as long.
     writer: the member that takes the writes; None before there is one.
+    needs_peers: the servers have kept data, from which the first member cannot start alone.
     """
 
     first_id: int = 7001
@@ -28,6 +30,7 @@ class World:
     authority_until: str = _in_days(3650)
     certificates_until: str = _in_days(_CERTIFICATE_DAYS)
     writer: str | None = None
+    needs_peers: bool = False
 
     def made(self, type_: str, name: str, inputs: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
         """Return the id and outputs of a resource once it is there, beside its inputs."""
@@ -64,6 +67,8 @@ class World:
             }
         if kind == "TriedConfiguration":
             return "tried", {"writer": self.writer}
+        if kind == "ClusterBirth":
+            return f"id-of-{name}", {"cluster_uuid": _CLUSTER_UUID, "needs_peers": self.needs_peers}
         if kind in ("ServiceConfig", "Secret"):
             return f"id-of-{inputs['name']}", {}
         return f"id-of-{name}", _FOUND[kind](name, inputs) if kind in _FOUND else {}
@@ -114,7 +119,6 @@ _FOUND: Mapping[str, Callable[[str, Mapping[str, Any]], dict[str, Any]]] = {
         "member_id": _digest(name)[:16],
         "version": "3.6.6",
     },
-    "ClusterBirth": lambda *_: {"cluster_uuid": "5f0c3ad2-c6f2-11f0-9d6e-0242ac110002"},
     "SyncedMember": lambda *_: {
         "state": "Synced",
         # Whoever is about to leave is counted still.

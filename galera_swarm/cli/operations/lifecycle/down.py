@@ -189,8 +189,8 @@ def _destroy(
         name_other_services(stack.name, resources)
         if keeps_data and not kept_data.can_start_again(resources):
             print_message(
-                "warning: servers were replaced or removed, so a later `up` may be unable to start from the"
-                " kept data; make a dump or a backup first (docs/how-to/existing-servers.md)"
+                "warning: a server was removed, so a later `up` may be unable to start from the kept data;"
+                " make a dump or a backup first (docs/how-to/existing-servers.md)"
             )
         confirm()
         announce()

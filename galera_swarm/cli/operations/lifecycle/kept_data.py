@@ -22,7 +22,6 @@ _EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
 _MEMBERS_PASSWORD = re.compile(
     r"::galera-swarm:galera:(?!SqlObjects)\w+\$[^$]+:RandomPassword::.+-(root|monitor)-password$"
 )
-_INITIAL_BOOTSTRAP = "pulumi-python:dynamic/galera:ClusterBirth"
 _SERVICE = "docker:index/service:Service"
 
 #: The resources of a Pulumi state, as in `pulumi stack export`.
@@ -55,24 +54,11 @@ def repository_of(resources: Resources) -> str:
 def can_start_again(resources: Resources) -> bool:
     """Return whether a later `up` can use the kept data.
 
-    The server of the first member must still be in the stack, and the others must get their former numbers.
-    A server's `record["order"]` lists the server names by member number, with an empty name where a server
-    was removed. A new state cannot restore such a gap.
+    The members must get their former numbers. A server's `record["order"]` lists the server names by member
+    number, with an empty name where a server was removed. A new state cannot restore such a gap.
     """
-    servers = [
-        resource["outputs"]
-        for resource in resources
-        if resource.get("type") == _EXISTING and resource.get("outputs")
-    ]
-    first_logins = [
-        resource["outputs"]["ssh_of_members"][0]
-        for resource in resources
-        if resource.get("type") == _INITIAL_BOOTSTRAP
-    ]
-    has_first = {server["ssh"]["hostKey"] for server in first_logins} <= {
-        server["ssh"]["hostKey"] for server in servers
-    }
-    return has_first and all(all(server["record"]["order"]) for server in servers if "record" in server)
+    servers = (resource.get("outputs") or {} for resource in resources if resource.get("type") == _EXISTING)
+    return all(all(server["record"]["order"]) for server in servers if "record" in server)
 
 
 def keep_passwords(stack: EngineStack) -> None:

@@ -10,6 +10,7 @@ from components.stack import deploy
 from galera_swarm.settings import load
 from tests.unit.components.existing.fake_servers import FakeServers
 from tests.unit.components.fake_engine import FakeEngine, run
+from tests.unit.components.fake_world import World
 
 EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
 
@@ -20,6 +21,7 @@ class Project:
     def __init__(self, root: Path, servers: FakeServers) -> None:
         self.root, self.servers = root, servers
         self.last: FakeEngine | None = None
+        self.world = World()
 
     def up(self, existing: list[dict[str, Any]], *, preview: bool = False, **sections: Any) -> FakeEngine:
         config = {"servers": {"existing": existing}, **sections}
@@ -30,7 +32,7 @@ class Project:
             )
             deploy(load("dev", root=self.root))
 
-        engine = run(program, previous=self.last, preview=preview)
+        engine = run(program, world=self.world, previous=self.last, preview=preview)
         if not preview:
             self.last = engine
             for claimed in engine.of_type(EXISTING):

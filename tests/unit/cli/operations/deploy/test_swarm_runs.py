@@ -10,7 +10,7 @@ import pytest
 
 from galera_swarm.cli.commands.main import main
 from galera_swarm.cli.operations.deploy import swarm_runs
-from galera_swarm.cli.operations.lifecycle import kept_data
+from galera_swarm.cli.operations.lifecycle import exclusive, kept_data
 from providers.existing import server_provider
 from providers.ssh import UnreachableError
 from tests.unit.cli.operations.deploy.fake_stack import FakeStack, playing
@@ -43,33 +43,24 @@ def test_existing_servers_keep_the_data_by_default_and_no_cloud_is_queried(
     )
 
 
-@pytest.mark.parametrize(("host_key", "warns"), [("first", False), ("another", True)])
-def test_down_warns_when_the_next_up_may_not_start_from_the_kept_data(
+@pytest.mark.parametrize(("order", "warns"), [(["db-1", "db-2"], False), (["db-1", "", "db-3"], True)])
+def test_down_warns_only_if_a_gap_in_the_numbers_renames_the_members_of_kept_data(
     monkeypatch: pytest.MonkeyPatch,
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
-    host_key: str,
+    order: list[str],
     warns: bool,
 ) -> None:
     bootstrap = {
         "urn": "urn::galera-birth",
         "type": "pulumi-python:dynamic/galera:ClusterBirth",
-        "outputs": {"ssh_of_members": [{"ssh": {"hostKey": "first"}}]},
+        "outputs": {"ssh_of_members": [{"ssh": {"hostKey": "of a replaced server"}}]},
     }
-    further = [
-        SERVER | {"outputs": {"ssh": {"hostKey": host_key}}},
-        SERVICE,
-        bootstrap,
-    ]
-    with playing(monkeypatch, tmp_path, local=False, existing=True, further=further):
+    server = SERVER | {"outputs": {"ssh": {"hostKey": "another"}, "record": {"order": order}}}
+    monkeypatch.setattr(exclusive, "servers_of", lambda _: [])  # the lock would log in to a recorded server
+    with playing(monkeypatch, tmp_path, local=False, existing=True, further=[server, SERVICE, bootstrap]):
         assert main(["down", "--stack", "prod", "--yes"]) == 0
     assert ("unable to start from the kept data" in capsys.readouterr().out) is warns
-
-
-@pytest.mark.parametrize(("order", "starts"), [(["db-1", "db-2"], True), (["db-1", "", "db-3"], False)])
-def test_a_gap_in_the_numbers_renames_the_members_of_kept_data(order: list[str], starts: bool) -> None:
-    server = SERVER | {"outputs": {"ssh": {"hostKey": "first"}, "record": {"order": order}}}
-    assert kept_data.can_start_again([server]) is starts
 
 
 @pytest.mark.parametrize(
