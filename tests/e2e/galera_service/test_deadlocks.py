@@ -17,7 +17,7 @@ from tests.e2e.ledger import Endpoint, Ledger, ask, connect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
-#: The RTO of docs/explanation/guarantees.md. `make faults` holds the members to it on an idle machine.
+#: The RTO of docs/explanation/guarantees.md. Each test prints its pause, to compare on an idle machine.
 RTO_SECONDS = 15
 #: Far less than a deadlock lasts without the members' help, and enough for a busy machine.
 LIMIT_SECONDS = 3 * RTO_SECONDS

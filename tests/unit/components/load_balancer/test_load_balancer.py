@@ -6,7 +6,7 @@ from components.load_balancer.config import BalancerPlan, SitePlan, configuratio
 from components.server_plan import host_plan
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.redeploy import again
-from tests.unit.components.stacks import CONFIG, GUEST, NODE, SECRET, SERVICE, SYNCED, Stacks, numbered
+from tests.unit.components.stacks import CONFIG, GUEST, NODE, SECRET, SERVICE, SYNCED, Stacks, numbered, text
 from tests.unit.settings.config import NO_BALANCER
 
 READINESS_CHECK = "pulumi-python:dynamic/load-balancer:ServingBalancer"
@@ -80,6 +80,15 @@ def test_another_setting_touches_load_balancers_only(stacks: Stacks, on: FakeEng
         *(f"load-balancer-{number}-revisions" for number in (1, 2, 3)),
         *(f"load-balancer-{number}-serving" for number in (1, 2, 3)),
     }
+
+
+@pytest.mark.parametrize(("chosen", "stays"), [({}, True), ({"readerBalance": "leastconn"}, False)])
+def test_by_default_a_client_host_reads_from_one_member(
+    stacks: Stacks, chosen: dict[str, str], *, stays: bool
+) -> None:
+    """A client cancels its query over a second connection, which must reach the same member."""
+    engine = stacks.deployed({"loadBalancer": {"enabled": True, **chosen}})
+    assert ("balance source" in text(engine, CONFIG, "load-balancer-config")) is stays
 
 
 def test_a_server_without_a_member_has_one_too(stacks: Stacks) -> None:
