@@ -96,7 +96,7 @@ def ephemeral_members(settings: Settings) -> RestartWatch | None:
         state=state,
         subject="the only member" if facts["members"] == 1 else "the members",
         data=[ephemeral_database(member.server.name for member in settings.members[: facts["members"]])],
-        by_docker=bool(_restarting_docker(settings, (member.server for member in settings.members))),
+        by_docker=bool(restarting_docker(settings, (member.server for member in settings.members))),
     )
 
 
@@ -128,10 +128,9 @@ def _guard_certain_restarts(settings: Settings) -> None:
     if nodes.data and before["aerospike"]["namespaces"] != after["aerospike"]["namespaces"]:
         nodes.guard()
     if nodes.data:
-        verdict = judge_restart(
-            nodes.data, _restarting_docker(settings, settings.servers), unchecked=["aerospike"]
-        )
-        _enforce(verdict, "restarts the Docker daemons without waiting for Aerospike", _REVERT)
+        restarted = restarting_docker(settings, settings.servers)
+        verdict = judge_restart(nodes.data, restarted, unchecked=["aerospike"])
+        _enforce(verdict, "restarts the Docker daemons", _REVERT)
     if data := [*(members.data if members else ()), *nodes.data]:
         resized = _resized(state, settings.servers)
         _enforce(
@@ -156,7 +155,7 @@ def _resized(state: State, servers: Iterable[Server]) -> list[str]:
     return found
 
 
-def _restarting_docker(settings: Settings, servers: Iterable[Server]) -> list[str]:
+def restarting_docker(settings: Settings, servers: Iterable[Server]) -> list[str]:
     """Return the servers on which this run restarts Docker.
 
     Datacenter and instance type become labels, which Docker reloads without a restart.

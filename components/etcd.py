@@ -250,10 +250,10 @@ def declare_etcd(infra: Infrastructure) -> Etcd:
     settings = infra.settings
     section = settings.etcd
     hosts = [*infra.hosts.values()][: section.members]
-    if settings.database.mode == "homogeneous":
-        # In this mode Galera's members find each other through etcd, so they wait for it. The Docker settings
-        # of servers without a Galera member wait for those members, and `host.ready` includes them. To
-        # avoid a cycle, etcd waits only for the server's preparation, its images and its swarm node.
+    if settings.database.mode == "homogeneous" or infra.has_guarded_restarts:
+        # Galera's members then wait for etcd. The Docker settings of servers without a Galera member wait for
+        # those members, and `host.ready` includes them. To avoid a cycle, etcd waits only for the server's
+        # preparation, its images and its swarm node.
         pairs = zip(hosts, infra.servers, infra.swarm.nodes, strict=False)
         hosts = [replace(host, ready=[*server.ready, node]) for host, server, node in pairs]
     return Etcd(

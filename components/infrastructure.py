@@ -76,6 +76,15 @@ class Infrastructure:
         """Return the DNS search domains that each service has to be given."""
         return self.settings.host.service_search_domains
 
+    @property
+    def has_guarded_restarts(self) -> bool:
+        """Return whether this run restarts Docker under etcd, Consul or Aerospike."""
+        return any(server.engine.before_restart for server in self.servers)
+
+    def on_swarm_after(self, resources: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
+        """Return `on_swarm` for a resource that waits for these."""
+        return pulumi.ResourceOptions.merge(self.on_swarm, pulumi.ResourceOptions(depends_on=[*resources]))
+
     @cached_property
     def hosts(self) -> Mapping[str, ServiceHost]:
         """Return every server by name, in order."""

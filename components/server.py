@@ -1,6 +1,7 @@
 """The component for one server: it orders or claims the machine, and prepares it as a Docker host."""
 
-from collections.abc import Sequence
+import functools
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 
 import pulumi
@@ -26,6 +27,7 @@ class ServerArgs:
 
     plan: what host preparation makes of it.
     images: pulled as soon as the engine runs, beside everything else. accounts: at their registries.
+    restart_guard: awaited, with the server's login, before Docker restarts for new settings.
     """
 
     source: Source
@@ -34,6 +36,7 @@ class ServerArgs:
     plan: HostPlan
     images: Sequence[str] = ()
     accounts: Sequence[RegistryAccount] = ()
+    restart_guard: Callable[[SshInputs], Awaitable[None]] | None = None
 
 
 class Server(pulumi.ComponentResource):
@@ -125,4 +128,5 @@ class Server(pulumi.ComponentResource):
             instance_type=args.source.instance_type,
             plan=args.plan,
             restart_key=self._restart_key,
+            before_restart=functools.partial(args.restart_guard, self.ssh) if args.restart_guard else None,
         )

@@ -2,6 +2,7 @@
 
 import pulumi
 
+from components.docker_restarts import restart_guard
 from components.host import Neighbours, NeighboursArgs
 from components.infrastructure import Infrastructure
 from components.machine import Fleet
@@ -47,6 +48,7 @@ def _servers(settings: Settings, fleet: Fleet, guard: TopologyGuard) -> list[Ser
                 plan=host_plan(settings, server),
                 images=settings.images,
                 accounts=registry_accounts(settings),
+                restart_guard=restart_guard(settings, server),
             ),
             pulumi.ResourceOptions(depends_on=[guard], protect=server.protect or None),
         )

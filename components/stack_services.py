@@ -42,21 +42,25 @@ def declare_services(infra: Infrastructure, deployed: pulumi.StackReference) -> 
     # What the database waits for. Monitoring's settings are validated before a member restarts for them.
     etcd = declare_etcd(infra) if settings.etcd.enabled else None
     trial = try_monitoring(infra) if settings.monitoring.enabled else None
+    # A check before a restart of Docker holds only while no service restarts its own containers. So in such a
+    # run, etcd changes before these restarts, and Consul and Aerospike after them.
+    before_docker = _declared(etcd) if infra.has_guarded_restarts else []
 
     # The database, and what every stack has beside it.
-    galera = declare_database(infra, etcd, trial.done if trial else ())
+    galera = declare_database(infra, etcd, [*(trial.done if trial else ()), *before_docker])
     anchor = declare_network_anchor(infra, galera)
     sql = _sql_objects(infra, galera)
     checks = declare_cluster_checks(infra, galera)
     engine_settings = _other_engine_settings(infra, galera)
+    docker_restarts = [galera, *engine_settings] if infra.has_guarded_restarts else []
 
     # The optional services.
     balancer = (
         declare_load_balancer(infra, galera, site_plan(settings)) if settings.load_balancer.enabled else None
     )
-    consul = declare_consul(infra, galera, balancer) if settings.consul.enabled else None
+    consul = declare_consul(infra, galera, balancer, docker_restarts) if settings.consul.enabled else None
     site = declare_wordpress(infra, galera, balancer) if balancer and settings.wordpress.enabled else None
-    aerospike = declare_aerospike(infra) if settings.aerospike.enabled else None
+    aerospike = declare_aerospike(infra, docker_restarts) if settings.aerospike.enabled else None
     replication = declare_replication(infra, galera, sql)
     before_backup = [*_declared(replication), *(balancer.restarted if balancer else ())]
     uploads = site.local_uploads if site else None

@@ -29,7 +29,7 @@ from galera_swarm.settings import Settings
 from galera_swarm.settings.stored import State, wanted
 from providers.aerospike import JoinedNode, JoinedNodeArgs, NodeInputs, StableCluster, StableClusterArgs
 from providers.aerospike.joined_node import CLUSTER_LABEL
-from providers.aerospike.restart_check import NodeCopies, NodeCopiesArgs
+from providers.aerospike.restart_check import NodeCopies, NodeCopiesArgs, expected_nodes
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.topology import KeptCopies
 
@@ -152,8 +152,7 @@ class Aerospike(pulumi.ComponentResource):
     ) -> NodeCopies:
         """Declare the check that the cluster is complete before a node restarts.
 
-        Nodes that this run adds or removes may be missing, as long as a second node is there. `watch.state`
-        is the last deployment, in which each node that has run has a `JoinedNode`.
+        `watch.state` is the last deployment, in which each node that has run has a `JoinedNode`.
         """
         args, node = self._args, spec.service_name
         deployed = args.watch.state.all(":JoinedNode")
@@ -164,7 +163,7 @@ class Aerospike(pulumi.ComponentResource):
                 service=node,
                 ssh=host.ssh,
                 port=int(own["port"]) if own else args.port,
-                size=min(len(deployed), max(2, len(args.hosts))),
+                size=expected_nodes(deployed=len(deployed), wanted=len(args.hosts)),
                 restarts=args.watch.restarts(spec) if own else False,
             ),
             pulumi.ResourceOptions(parent=self, depends_on=list(before)),
@@ -242,7 +241,7 @@ class Aerospike(pulumi.ComponentResource):
         )
 
 
-def declare_aerospike(infra: Infrastructure) -> Aerospike:
+def declare_aerospike(infra: Infrastructure, after: Sequence[pulumi.Resource] = ()) -> Aerospike:
     """Declare the Aerospike cluster on the first servers, and export its output."""
     settings = infra.settings
     section, running = settings.aerospike, State(settings.deployed).running.get("aerospike", {})
@@ -276,7 +275,7 @@ def declare_aerospike(infra: Infrastructure) -> Aerospike:
             discovery_seconds=section.discovery_seconds,
             timeout_seconds=section.timeout_seconds,
         ),
-        infra.on_swarm,
+        infra.on_swarm_after(after),
     )
     pulumi.export(
         "aerospike",

@@ -246,7 +246,12 @@ def named_in_certificates(settings: Settings) -> dict[str, str]:
     return {"datacenter": consul.datacenter, "domain": consul.domain} if consul.enabled else {}
 
 
-def declare_consul(infra: Infrastructure, galera: Cluster, balancer: pulumi.Resource | None) -> Consul:
+def declare_consul(
+    infra: Infrastructure,
+    galera: Cluster,
+    balancer: pulumi.Resource | None,
+    after: Sequence[pulumi.Resource] = (),
+) -> Consul:
     """Declare Consul from the stack's settings, and export its outputs."""
     settings, consul = infra.settings, infra.settings.consul
     members = {
@@ -277,7 +282,7 @@ def declare_consul(infra: Infrastructure, galera: Cluster, balancer: pulumi.Reso
             database=[galera, balancer] if balancer else [galera],
             metrics=settings.monitoring.enabled,
         ),
-        infra.on_swarm,
+        infra.on_swarm_after(after),
     )
     # The management token grants full access.
     pulumi.export("consul", made.facts)

@@ -40,7 +40,7 @@ def declare_database(
     after: resources to wait for before any member changes.
     """
     settings, cluster = infra.settings, _cluster(infra)
-    opts = pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[*after]))
+    opts = infra.on_swarm_after(after)
     if settings.database.mode == "ordered":
         args = GaleraArgs(
             cluster=cluster,

@@ -109,7 +109,9 @@ class Galera(pulumi.ComponentResource):
             if bootstrap and self._member(index) in args.unstarted:
                 ahead = unless(bootstrap.needs_peers, ahead)
             just_before = turns.just_before(index, service_ids)
-            engine = self._engine(index, [*self.prepared, ahead])
+            # The other services may be unable to spare a whole batch, and their checks see only what is down.
+            singly = [just_before] if args.hosts[index].engine.before_restart else []
+            engine = self._engine(index, [*self.prepared, ahead, *singly])
             tls_files = tls.write_to([args.hosts[index]], self) if tls else []
             needed = [
                 engine,

@@ -4,7 +4,7 @@ The "engine" is the Docker daemon. A new `server_id` means a replaced server, an
 """
 
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 import pulumi
@@ -107,6 +107,7 @@ class EngineSettingsArgs:
 
     restart_key: a value that is new for each restart, even if the settings return to earlier ones. If None,
     the hash of the settings is used.
+    before_restart: awaited when it is the host's turn; it raises to refuse the restart.
     """
 
     connection: pulumi.Input[remote.ConnectionArgs]
@@ -116,6 +117,7 @@ class EngineSettingsArgs:
     instance_type: pulumi.Input[str]
     plan: HostPlan
     restart_key: pulumi.Input[str] | None = None
+    before_restart: Callable[[], Awaitable[None]] | None = None
 
 
 class EngineSettings(pulumi.ComponentResource):
@@ -137,18 +139,27 @@ class EngineSettings(pulumi.ComponentResource):
                 args.plan, known[0], settings_for(args.plan, datacenter=known[1], instance_type=known[2])
             )
         )
+        allowed: pulumi.Output[list[pulumi.Resource]] | None = None
+        if args.before_restart:
+            allowed = pulumi.Output.from_input(self._in_turn(args.before_restart))
         command = _run(
             f"{name}-settings",
             connection=args.connection,
             server_id=args.server_id,
             script=script,
             command=_shell("engine-settings"),
-            opts=pulumi.ResourceOptions(parent=self),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=allowed),
         )
         self.restart_key = pulumi.Output.all(command.stdout, args.restart_key).apply(
             lambda known: str(known[1] or script_answer(known[0])).strip()
         )
         self.register_outputs({"restart_key": self.restart_key})
+
+    async def _in_turn(self, check: Callable[[], Awaitable[None]]) -> list[pulumi.Resource]:
+        """Run the check, as a value for `depends_on`. A component gets its URN after all its dependencies."""
+        await self.urn.future()
+        await check()
+        return []
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -21,7 +21,7 @@ _SERVICE = "docker:index/service:Service"
 #: The resources whose outputs `State` is asked for besides the services', by the end of their URN.
 RESOURCE_URNS = re.compile(
     r"(:Revisions::.*|:AbsentMembers::.*|:JoinedNode::.*|HomogeneousCluster\$.*:SyncedMember::.*-synced"
-    r"|:DatabaseUser::.*|:ServiceConfig::wordpress-site-json"
+    r"|:DatabaseUser::.*|:WorkingConsul::.*|:ServiceConfig::wordpress-site-json"
     r"|:Command::.*-(settings|preparation)|:Secret::(.*-conf|backup-place))$"
 )
 _KEEP = ("last", "daily", "weekly", "monthly")

@@ -31,6 +31,14 @@ class NodeCopiesArgs:
     restarts: pulumi.Input[bool]
 
 
+def expected_nodes(*, deployed: int, wanted: int) -> int:
+    """Return how many nodes a restarting node must see.
+
+    Those that the run adds or removes may be missing, as long as a second node is there.
+    """
+    return min(deployed, max(2, wanted))
+
+
 class NodeCopiesProvider(CopiesCheckProvider):
     """Queries the node that is about to restart."""
 

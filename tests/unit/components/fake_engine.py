@@ -16,6 +16,7 @@ from pulumi.runtime import mocks
 from pulumi.runtime.proto import resource_pb2
 from pulumi.runtime.rpc import UNKNOWN
 
+from components.docker_restarts import DockerRestart
 from tests.unit.components import fake_plan
 from tests.unit.components.fake_plan import Operation, RefusedError
 from tests.unit.components.fake_run import ORGANIZATION, PROJECT, run_inside
@@ -83,6 +84,8 @@ class FakeEngine(mocks.MockMonitor):
         self.registered: dict[str, Registration] = {}
         self.shown: dict[str, dict[str, Any]] = {}
         """What components, and the stack itself, give out."""
+        self.awaited: dict[str, tuple[DockerRestart, set[str]]] = {}
+        """By server: its checked restart of Docker, and the names of the resources that were done by then."""
         self._before: dict[str, frozenset[str]] = {}
         self._found: set[str] = set()
         self._lock = threading.Lock()
@@ -123,6 +126,9 @@ class FakeEngine(mocks.MockMonitor):
             ahead = [self.registered[urn] for urn in resource.dependencies if urn in self.registered]
             self._before[resource.urn] = resource.dependencies.union(*(self.before(other) for other in ahead))
         return self._before[resource.urn]
+
+    def await_others(self, restart: DockerRestart) -> None:
+        self.awaited[restart.server] = (restart, {resource.name for resource in self.registered.values()})
 
     def RegisterResource(self, request: Any) -> Any:  # noqa: N802 -- the engine's protocol
         """Declare: check, plan, and answer with the outputs."""

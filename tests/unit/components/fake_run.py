@@ -27,6 +27,7 @@ from pulumi.runtime.resource_cycle_breaker import declare_dependency
 from pulumi.runtime.settings import SETTINGS, _get_rpc_manager, configure, set_root_resource
 from pulumi.runtime.stack import run_in_stack
 
+from components.docker_restarts import DockerRestart
 from tests.unit.components import fake_outputs
 
 PROJECT, ORGANIZATION = "galera-swarm", "organization"
@@ -36,6 +37,9 @@ class Monitor(Protocol):
     """The resource monitor that the program calls. hooks: the program's resource hooks, by name."""
 
     hooks: dict[str, pulumi.ResourceHook]
+
+    def await_others(self, restart: DockerRestart) -> None:
+        """Stand in for the wait before a restart of Docker, which asks the server."""
 
 
 def run_inside(program: Callable[[], None], monitor: Monitor, stack_name: str, *, preview: bool) -> None:
@@ -72,6 +76,7 @@ def run_inside(program: Callable[[], None], monitor: Monitor, stack_name: str, *
         mock.patch.dict("os.environ", GALERA_SWARM_SUPERVISED="1"),  # no SSH to fake servers for their lock
         _shortened(outstanding, preview=preview),
         mock.patch.object(resource_hooks, "register_resource_hook", register),
+        mock.patch.object(DockerRestart, "await_others", lambda restart, _: monitor.await_others(restart)),
     ):
         contextvars.copy_context().run(inside)
 
