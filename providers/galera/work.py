@@ -1,7 +1,7 @@
 """Reads members' progress in crash recovery, rollback, SST and shutdown, so that waits do not time out.
 
 A member answers no SQL then, but logs its progress and writes the time to its file `worked`
-(services/galera/supervision/work.sh).
+(services/supervisor/work.py).
 """
 
 import re

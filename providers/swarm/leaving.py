@@ -36,7 +36,7 @@ from providers.swarm.silence import await_answer, silent_are_gone
 #: Seconds for `docker swarm leave`, which stops what still runs.
 LEAVE_SECONDS = 120.0
 #: Prints something while a member is shutting down and has made progress lately
-#: (services/galera/supervision/work.sh).
+#: (services/supervisor/work.py).
 SHUTTING_DOWN = (
     "cd /dev/shm/galera-swarm && { grep -qx stopping phase || test -e draining; }"
     " && find phase draining worked -mmin -2"

@@ -236,7 +236,10 @@ MODULES = (
     ),
     Module("galera_service/parked_states", 5, 29, f"{_RECOVERY} operations/galera/"),
     Module(
-        "galera_service/donor", 9, 6, _members("transfer/donor", "transfer/wsrep_sst", "supervision/work")
+        "galera_service/donor",
+        9,
+        6,
+        f"{_members('transfer/donor', 'transfer/wsrep_sst', 'supervision/work')} {_supervisor('work')}",
     ),
     Module("galera_service/eviction", 7, 36, _members("peers/eviction")),
     Module("galera_service/events", 2, 7, _members("events/events", "events/schedule", "supervision/tables")),

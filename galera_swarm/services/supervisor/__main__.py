@@ -33,6 +33,8 @@ from galera_swarm.services.supervisor.rules import Policy, Question
 from galera_swarm.services.supervisor.run_files import RunFiles, first_line
 from galera_swarm.services.supervisor.server import Server
 from galera_swarm.services.supervisor.trust import ProxyTrust
+from galera_swarm.services.supervisor.work import WorkReport
+from galera_swarm.services.supervisor.work_rules import SAMPLE_SECONDS
 
 #: If the writer role takes no turn for this long, the kernel ends the process.
 _HUNG_SECONDS = 120
@@ -40,7 +42,13 @@ _SETS_SYNC_WAIT = re.compile(rb"^[^#;\n]*wsrep.(sync.wait|causal.reads)", re.IGN
 
 
 async def supervise(
-    program_dir: Path, run_dir: Path, data_dir: Path, secrets_dir: Path, user_options: Path, socket: Path
+    program_dir: Path,
+    run_dir: Path,
+    data_dir: Path,
+    secrets_dir: Path,
+    user_options: Path,
+    socket: Path,
+    transfer_dir: Path,
 ) -> None:
     environment = os.environ
     files = RunFiles(environment["GALERA_MEMBER"], run_dir, data_dir)
@@ -79,6 +87,7 @@ async def supervise(
         _repeat("follow a repair", Repair(files, connect(seconds=5), drains.close_readers).follow_orders, 1)
     guard = GuardSession(sql.Session(str(socket), logins[-1:], seconds=10), connect(seconds=10))
     _repeat("guard the memory", MemoryGuard(files, guard, Kernel(), time.monotonic).watch, 0.2)
+    _repeat("report progress", WorkReport(files, transfer_dir).sample, SAMPLE_SECONDS)
     headers = {"Member": files.name, "Segment": environment.get("GALERA_SEGMENT", "")}
     async with await health_port.listen(
         routes.answer, {name: text for name, text in headers.items() if text}

@@ -62,6 +62,9 @@ class RunFiles:
         """Ask the scripts for a restart with an SST (supervision/consistency)."""
         self._write("resync-request", donor)
 
+    def set_worked(self, unix_time: int) -> None:
+        self._write("worked", str(unix_time))
+
     def _write(self, name: str, line: str) -> None:
         draft = self.run_dir / f"{name}.{threading.get_ident()}"
         draft.write_text(f"{line}\n")

@@ -1,5 +1,6 @@
 """A donor serves a joiner for as long as it takes, and stops when the joiner has left."""
 
+import re
 import threading
 import time
 from collections.abc import Iterator
@@ -9,7 +10,7 @@ from dataclasses import dataclass, field
 import pytest
 
 from providers.swarm.leaving import SHUTTING_DOWN
-from tests.e2e.galera_service.members import NOTES, Members, cut_off, docker, eventually
+from tests.e2e.galera_service.members import NOTES, RUN_DIR, Members, cut_off, docker, eventually
 from tests.e2e.stack import await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -238,6 +239,26 @@ def test_a_member_joins_only_after_its_rollback(lasting: Members) -> None:
     assert "the rollback has ended with status 0" in before
     assert "must be rolled back" not in after
     assert lasting.sql(3, "SELECT id FROM mysql.batch ORDER BY id") == ((-1,), (0,))
+
+
+def test_the_disk_writes_of_a_stopping_server_are_reported(lasting: Members) -> None:
+    """No real shutdown of so little data lasts for two samples, so the member is only told of one."""
+    lasting.bootstrap(1, 2, 3)
+    lasting.sql(3, "CREATE TABLE mysql.written (id INT PRIMARY KEY, text LONGTEXT) ENGINE=InnoDB")
+    earlier, worked = len(lasting.evidence(3)), int(lasting.inside(3, f"cat {RUN_DIR}/worked"))
+    epoch = lasting.inside(3, f"cat {RUN_DIR}/epoch")
+    report = rf"mariadbd is working: [1-9]\d* MiB .* \[v1 working galera-3 {epoch}]"
+
+    def writes_and_is_reported() -> bool:
+        lasting.sql(3, "REPLACE mysql.written VALUES (1, REPEAT(UUID(), 10000))")
+        return bool(re.search(report, lasting.evidence(3)[earlier:]))
+
+    lasting.inside(3, f"touch {RUN_DIR}/step_down")
+    try:
+        eventually("a report", writes_and_is_reported)
+    finally:
+        lasting.inside(3, f"rm {RUN_DIR}/step_down")
+    assert int(lasting.inside(3, f"cat {RUN_DIR}/worked")) > worked
 
 
 @pytest.mark.long

@@ -1,6 +1,5 @@
 # shellcheck shell=bash
-# Starts the supervisor (services/supervisor), which answers the health port, keeps the writer role and guards
-# the memory, and asks it to drain the clients. It writes these files:
+# Starts the supervisor (services/supervisor), and asks it to drain the clients. It writes these files:
 #   claim_file   exists while this member is the writer
 #   drain_file   exists while this member turns clients away before a stop or a backup
 
@@ -9,7 +8,8 @@ readonly claim_file=$run_dir/writer drain_file=$run_dir/draining
 
 run_supervisor() {
     PYTHONPATH=$program_dir exec "$python" -S -B -P -X utf8 -m galera_swarm.services.supervisor \
-        "$program_dir" "$run_dir" "$data_dir" "$secrets_dir" "$config_dir/conf.d/50-user.cnf" "$socket"
+        "$program_dir" "$run_dir" "$data_dir" "$secrets_dir" "$config_dir/conf.d/50-user.cnf" "$socket" \
+        "$data_dir/$transfer_dir"
 }
 
 # Moves the events and the clients to other members. The supervisor's own timeouts add up to less than ours.
