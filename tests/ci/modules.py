@@ -167,7 +167,7 @@ MODULES = (
         "galera_service/logs",
         6,
         23,
-        f"{_members('server/slow_log')} settings/logs.py operations/shell/logs.py",
+        f"{_supervisor('slow_log')} settings/logs.py operations/shell/logs.py",
     ),
     Module("galera_service/aerospike_alerts", 2, 1, "components/aerospike/ services/aerospike/"),
     Module("galera_service/authority", 4, 0, _members("server/tls", "transfer/wsrep_sst")),

@@ -18,7 +18,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from galera_swarm.services.supervisor import health_port, sql
+from galera_swarm.services.supervisor import health_port, slow_log, sql
 from galera_swarm.services.supervisor.balancers import Balancers
 from galera_swarm.services.supervisor.drain import Drains
 from galera_swarm.services.supervisor.log import ErrorLog
@@ -88,11 +88,19 @@ async def supervise(
     guard = GuardSession(sql.Session(str(socket), logins[-1:], seconds=10), connect(seconds=10))
     _repeat("guard the memory", MemoryGuard(files, guard, Kernel(), time.monotonic).watch, 0.2)
     _repeat("report progress", WorkReport(files, transfer_dir).sample, SAMPLE_SECONDS)
+    _rotate_slow_log(files, connect(seconds=4))
     headers = {"Member": files.name, "Segment": environment.get("GALERA_SEGMENT", "")}
     async with await health_port.listen(
         routes.answer, {name: text for name, text in headers.items() if text}
     ):
         await _keep_role(role, files)
+
+
+def _rotate_slow_log(files: RunFiles, session: sql.Session) -> None:
+    """Only tests set these variables."""
+    environment = os.environ
+    log = slow_log.SlowLog(files, session, int(environment.get("slow_log_limit", slow_log.LIMIT_BYTES)))
+    _repeat("rotate the slow log", log.turn, int(environment.get("slow_log_interval", slow_log.TURN_SECONDS)))
 
 
 def _become_mysql() -> None:

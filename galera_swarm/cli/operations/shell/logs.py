@@ -46,7 +46,7 @@ data=$(docker inspect -f "$mount" "$c") && cd "${{data:?}}" || exit 1
 tail -n +1 {follow} -- "$file"
 """
 _FIND = {
-    # services/galera/server/slow_log.sh
+    # services/supervisor/slow_log.py
     "slow": """
 file=$(cat .galera-swarm/slow-log 2>/dev/null) older=$(ls .galera-swarm/slow-log.1 2>/dev/null)
 file=${file#/var/lib/mysql/}
