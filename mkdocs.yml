@@ -38,9 +38,7 @@ nav:
       - how-to/consistency.md
       - how-to/monitoring.md
       - how-to/alerts.md
-      - how-to/top-queries.md
       - how-to/logs.md
-      - how-to/report.md
       - how-to/tls.md
       - how-to/credentials.md
       - how-to/upgrade.md
