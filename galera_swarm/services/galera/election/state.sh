@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Determines what this member's volume holds, and the data's position. docs/explanation/recovery.md lists the
-# states.
+# Determines what this member's volume holds, and the data's position. docs/internals/member-rules.md lists
+# the states.
 #
 # find_state sets data, uuid, seqno, safe (safe_to_bootstrap) and flaw. `data` is position (usable, at
 # uuid:seqno), none, null (unusable), foreign (never in a cluster), lost (without a position), or unknown,

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # This file handles state transfers that fail, on donors and on joiners. The rules have the numbers of "Failed
-# transfers" in docs/explanation/recovery.md. donor_choice.sh chooses the donor.
+# transfers" in docs/internals/member-rules.md. donor_choice.sh chooses the donor.
 #
 # The rules read server_pid, the server's log, and these files in run_dir:
 #   status   Galera's last notification: STATE IS_PRIMARY UUID

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # This file chooses a joiner's donor. The rules have the numbers of "State transfers" in
-# docs/explanation/recovery.md, and read only their arguments. `resync --donor` bypasses them (voted_out.sh).
+# docs/internals/member-rules.md, and read only their arguments. `resync --donor` bypasses them
+# (voted_out.sh).
 #
 # A list is a string of names, each followed by a comma. These fields of a peer's answer count:
 #   member    its name
