@@ -375,7 +375,7 @@ MODULES = (
     Module("galera_stack/trouble", 6, 14, f"{_HOSTS} providers/softlayer/ sandbox/"),
     Module("galera_stack/upgrade", 12, 6, f"{_members('server/upgrade')} providers/galera/upgrade_path.py"),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
-    Module("existing_servers", 11, 22, _EXISTING),
+    Module("existing_servers", 16, 22, _EXISTING),
     Module(
         "login_habits", 35, 41, "providers/ssh/remote_command.py providers/ssh/path/ workstation/proxies.py"
     ),
@@ -409,7 +409,7 @@ MODULES = (
         alone=True,
     ),
     Module("services/diagnosis", 7, 22, _DIAGNOSIS),
-    Module("services/etcd", 8, 7, f"{_ETCD} operations/etcd/", "services"),
+    Module("services/etcd", 11, 7, f"{_ETCD} operations/etcd/", "services"),
     Module("services/renewal", 7, 8, "providers/pki/", "services"),
     Module("services/restore", 13, 12, f"{_BACKUP} {_AGENT}"),
     Module("services/running_service", 1, 7, "providers/swarm/running_service.py", "services"),

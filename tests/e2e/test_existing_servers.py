@@ -283,6 +283,17 @@ def test_down_undoes_everything_and_keeps_the_data(site: Site) -> None:
     )
 
 
+@pytest.mark.long
+def test_three_servers_start_from_their_kept_data_whichever_member_stopped_last(site: Site) -> None:
+    assert "3 of 3 members Synced" in site.run("up")
+    site.on("db-1", "docker service scale galera-1=0")
+    site.run("sql", "-e", "INSERT INTO demo.kept VALUES (17)")
+    site.run("down", "--yes")
+    assert "3 of 3 members Synced" in site.run("up")
+    assert site.run("sql", "--member=galera-1", "-e", "SELECT SUM(id) FROM demo.kept").split()[-1] == "24"
+    site.run("down", "--yes")
+
+
 @contextmanager
 def private_registry(site: Site, name: str, password: str) -> Iterator[str]:
     """Yield the sandbox's images behind a password, at the address that is yielded, on that server's

@@ -84,6 +84,21 @@ def test_a_killed_server_is_not_missed_and_comes_back(stack: Stack, keys: Keys) 
 
 
 @pytest.mark.long
+def test_dockers_restarts_for_new_settings_keep_the_quorum(stack: Stack, keys: Keys) -> None:
+    def daemons() -> set[str]:
+        return {on_node(f"{NAME}-{n}", "hostname; pidof dockerd") for n in (1, 2, 3)}
+
+    before = daemons()
+    stack.set("host.logMaxFiles", 4)
+    with KeyLedger(keys, "restarted/") as ledger:
+        stack.up(timeout=1800)
+    assert daemons().isdisjoint(before)
+    assert ledger.longest_pause_seconds < ANSWER_LIMIT_SECONDS
+    assert ledger.lost() == set()
+    assert stack.changes() == {}
+
+
+@pytest.mark.long
 def test_a_replaced_server_takes_the_place_of_its_member(stack: Stack, keys: Keys) -> None:
     old = keys.members()["etcd-2"][0]
     stack.set("servers.overrides", {f"{NAME}-2": {"datacenter": "dal13"}})
