@@ -224,7 +224,7 @@ MODULES = (
         f"{_members('supervision/poll', 'server/server', 'transfer/wsrep_sst')} {_supervisor('sql')}",
     ),
     Module(
-        "galera_service/sizing", 1, 22, "settings/sizing.py settings/provider_o components/galera/timeouts"
+        "galera_service/sizing", 1, 19, "settings/sizing.py settings/provider_o components/galera/timeouts"
     ),
     Module("galera_service/datacenters", 3, 22, _DATACENTERS),
     Module("galera_service/schema_sync", 1, 0, _members("server/schema_sync")),
@@ -242,7 +242,9 @@ MODULES = (
         f"{_members('transfer/donor', 'transfer/wsrep_sst', 'supervision/work')} {_supervisor('work')}",
     ),
     Module("galera_service/eviction", 7, 36, _members("peers/eviction")),
-    Module("galera_service/events", 2, 7, _members("events/events", "events/schedule", "supervision/tables")),
+    Module(
+        "galera_service/events", 2, 11, _members("events/events", "events/schedule", "supervision/tables")
+    ),
     Module(
         "galera_service/init_scripts",
         2,
@@ -266,13 +268,13 @@ MODULES = (
     Module("galera_service/dashboards", 2, 10, _MONITORING),
     Module("galera_service/monitoring", 12, 10, f"{_MONITORING} status/alerts.py"),
     Module("galera_service/partial_restore", 5, 23, _PARTIAL),
-    Module("galera_service/percona", 1, 7, _members("percona/")),
+    Module("galera_service/percona", 1, 1, _members("percona/")),
     Module("galera_service/recovery", 7, 11, _RECOVERY),
     Module("galera_service/replication", 8, 19, f"{_REPLICATION} {_members('server/read_only')}"),
     Module("galera_service/replication_mysql", 7, 20, _REPLICATION),
     Module("galera_service/replication_exact", 4, 20, _REPLICATION),
     Module("galera_service/replication_managed", 3, 19, _MANAGED),
-    Module("galera_service/replication_source", 3, 22, _SOURCES),
+    Module("galera_service/replication_source", 3, 19, _SOURCES),
     Module(
         "galera_service/advised_sql", 1, 38, "services/replication/replication_agent/checks status/tables.py"
     ),
@@ -375,7 +377,7 @@ MODULES = (
     Module("galera_stack/trouble", 6, 14, f"{_HOSTS} providers/softlayer/ sandbox/"),
     Module("galera_stack/upgrade", 12, 6, f"{_members('server/upgrade')} providers/galera/upgrade_path.py"),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
-    Module("existing_servers", 16, 22, _EXISTING),
+    Module("existing_servers", 15, 22, _EXISTING),
     Module(
         "login_habits", 35, 41, "providers/ssh/remote_command.py providers/ssh/path/ workstation/proxies.py"
     ),
