@@ -6,9 +6,10 @@ import pulumi
 
 from components.container_parts import Volume
 from components.infrastructure import ServiceHost
+from galera_swarm.settings.oldest_release import SUPERVISOR_VOLUME
 from providers.backup import PythonVolume, PythonVolumeArgs
 
-PYTHON_VOLUME = Volume(name="galera-swarm-python", target="/opt/galera-swarm-python")
+PYTHON_VOLUME = Volume(name=SUPERVISOR_VOLUME, target="/opt/galera-swarm-python")
 
 
 def install_python(

@@ -11,7 +11,7 @@ from galera_swarm.settings.default_tls import member_containers
 #: No state records its release. Members have had this capability since 0.7.0, and this volume after it.
 #: Either is enough, so that `up` can still repair a service from which one was removed by hand.
 _CAPABILITY: Final = "CAP_SYS_NICE"
-_VOLUME: Final = "galera-swarm-python"
+SUPERVISOR_VOLUME: Final = "galera-swarm-python"
 
 
 def refusal(resources: Sequence[Mapping[str, Any]]) -> str:
@@ -27,4 +27,4 @@ def refusal(resources: Sequence[Mapping[str, Any]]) -> str:
 
 def _is_recent(container: Mapping[str, Any]) -> bool:
     volumes = (mount.get("source") for mount in container.get("mounts") or ())
-    return _CAPABILITY in (container.get("capAdds") or ()) or _VOLUME in volumes
+    return _CAPABILITY in (container.get("capAdds") or ()) or SUPERVISOR_VOLUME in volumes

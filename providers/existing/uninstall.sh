@@ -50,7 +50,8 @@ remove_swarm_objects() {
   fi
   docker ps -aq --filter label=com.docker.swarm.task | xargs -r docker rm -f >/dev/null 2>&1
   [ -e "$state/before/gwbridge" ] || docker network rm docker_gwbridge >/dev/null 2>&1
-  for volume; do
+  # The supervisor's Python is no data (components/galera/python_volume.py).
+  for volume in galera-swarm-python "$@"; do
     ! docker volume inspect "$volume" >/dev/null 2>&1 || docker volume rm "$volume" >/dev/null || fail "cannot delete the volume $volume"
   done
 }

@@ -10,6 +10,7 @@ from typing import Any
 
 from galera_swarm.cli.operations.deploy.engine_run import EngineStack
 from galera_swarm.cli.operations.stack_file.edit import set_value
+from galera_swarm.settings.oldest_release import SUPERVISOR_VOLUME
 from galera_swarm.workstation.progress import print_message
 
 #: Environment variables for the provider that cleans up an existing server (providers/existing): the volumes
@@ -29,15 +30,14 @@ Resources = Sequence[Mapping[str, Any]]
 
 
 def volumes_of(resources: Resources) -> list[str]:
-    """Return the volumes that the stack's services mount; none where the servers are cancelled with them."""
+    """Return the volumes with the services' data; none where the servers are cancelled with them."""
     if not any(resource.get("type") == _EXISTING for resource in resources):
         return []
     services = [resource.get("inputs") or {} for resource in resources if resource.get("type") == _SERVICE]
     specs = [(service.get("taskSpec") or {}).get("containerSpec") or {} for service in services]
     mounts = [mount for spec in specs for mount in spec.get("mounts") or ()]
-    return sorted(
-        {mount["source"] for mount in mounts if mount.get("type") == "volume" and mount.get("source")}
-    )
+    names = {mount["source"] for mount in mounts if mount.get("type") == "volume" and mount.get("source")}
+    return sorted(names - {SUPERVISOR_VOLUME})
 
 
 def repository_of(resources: Resources) -> str:
