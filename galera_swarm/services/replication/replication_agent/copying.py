@@ -27,7 +27,6 @@ from .position import Position
 from .schema_changes import Changes, Statement, changed_before, changes_between
 from .server import Connect, Server
 from .snapshot import Coordinates, allow_releasing, log_end, release_tables
-from .statements import decoded
 from .wire import interrupt, keep_alive, raw_rows
 from .zones import read_zones
 
@@ -315,7 +314,7 @@ def _require_unchanged(changes: Changes, read_at: Mapping[Name, Coordinates]) ->
 
 def _changed(name: Name, statement: Statement | None = None) -> ReplicationError:
     what = f"table {name}" if name.name else f"database {identifier(name.database)}"
-    quoted = f" ({excerpt(decoded(statement.text))})" if statement else ""
+    quoted = f" ({excerpt(statement.text.decode(errors='replace'))})" if statement else ""
     return ReplicationError(
         f"{what} was changed by DDL on the source during the copy{quoted}; pause schema changes and TRUNCATE"
         " there until the copy is complete"

@@ -29,7 +29,7 @@ from .ddl import Ddl, parse
 from .errors import SqlError
 from .server import Server
 from .snapshot import Coordinates
-from .statements import decoded, is_administration
+from .statements import is_administration
 from .wire import log_events, reconnect
 
 #: In a packet, which is a zero byte and an event: the event's type, and its body.
@@ -49,7 +49,9 @@ class Statement:
     @property
     def is_ddl(self) -> bool:
         """Return whether the statement is DDL; true in doubt."""
-        return bool(_DDL.match(self.text)) and not is_administration(decoded(self.text), self.sql_mode)
+        return bool(_DDL.match(self.text)) and not is_administration(
+            self.text.decode(errors="replace"), self.sql_mode
+        )
 
     @cached_property
     def _parsed(self) -> Ddl | None:

@@ -1,4 +1,4 @@
-"""Decodes, splits and classifies the statements in a replication source's binary log."""
+"""Splits and classifies the statements in a replication source's binary log."""
 
 import re
 from collections.abc import Iterator
@@ -12,8 +12,6 @@ _ADMINISTRATION = re.compile(
     r"|set (password|default role)|alter instance|analyze .* (update|drop) histogram on) "
 )
 _LEADING_WORDS = 12
-#: Maps the surrogate of each byte that is not UTF-8 to its latin1 character.
-_LATIN1 = {0xDC00 + byte: byte for byte in range(0x80, 0x100)}
 
 
 def _texts(statement: str, sql_mode: str) -> Iterator[str]:
@@ -40,14 +38,6 @@ def parts(statement: str, sql_mode: str) -> Iterator[str]:
 def words(statement: str, sql_mode: str = "") -> Iterator[str]:
     """Return its parts in lower case."""
     return map(str.lower, parts(statement, sql_mode))
-
-
-def decoded(statement: bytes) -> str:
-    """Decode a logged statement.
-
-    A statement is logged in its client's character set, which is nearly always UTF-8 or latin1.
-    """
-    return statement.decode(errors="surrogateescape").translate(_LATIN1)
 
 
 def is_administration(statement: str, sql_mode: str = "") -> bool:

@@ -12,10 +12,14 @@ The agent's proxy (relay.py) passes the events through a `Rewriter`. `judge` ret
 skip, True for one to pass on, and the parsed `Ddl` for one that changes replicated objects.
 """
 
+import codecs
 import re
 import struct
 import time
 import zlib
+from contextlib import suppress
+
+from pymysql.charset import charset_by_id
 
 from galera_swarm.services.agent_common.engines import with_innodb
 from galera_swarm.services.agent_common.events import (
@@ -36,14 +40,13 @@ from galera_swarm.services.agent_common.events import (
 
 from .ddl import Ddl
 from .exactness import Scope, judge, stop
-from .statements import decoded
 from .zones import ADOPT_ZONE, SYSTEM, Zones
 
 STATEMENTS = (QUERY, LOAD_QUERY, QUERY_COMPRESSED)
 #: The status variables begin with the session's flags, and then with this code and its sql_mode.
 _SQL_MODE_AT, _SQL_MODE_CODE, _IGNORE_BAD_TABLE_OPTIONS = HEADER_BYTES + QUERY_HEAD.size + 5, 1, 16
 #: The sizes of the status variables that are written before the time zone. The catalog has a length byte.
-_BEFORE_ZONE, _CATALOG_CODE, _ZONE_CODE = {0: 4, 1: 8, 3: 4, 4: 6}, 6, 5
+_BEFORE_ZONE, _CATALOG_CODE, _CHARSET_CODE, _ZONE_CODE = {0: 4, 1: 8, 3: 4, 4: 6}, 6, 4, 5
 _CREATE_TABLE = re.compile(rb"CREATE (?:OR REPLACE )?TABLE (?:IF NOT EXISTS )?")
 _ZONE_NAME = re.compile(r"[\w/+:-]+")
 
@@ -89,19 +92,27 @@ class Query:
     @property
     def zone(self) -> str:
         """Return its session's time zone; empty unless the statement has used it."""
-        at = self._zone_at()
+        at = self._variable_at(_ZONE_CODE)
         return self._head[at + 1 : at + 1 + self._head[at]].decode() if at else ""
 
-    def _zone_at(self) -> int:
-        """Return the offset of the time zone's length byte among the status variables; 0 without one."""
+    @property
+    def encoding(self) -> str:
+        """Return the codec of its client's character set. Those that have none are read as UTF-8."""
+        if at := self._variable_at(_CHARSET_CODE):
+            with suppress(LookupError):
+                return codecs.lookup(charset_by_id(self._head[at] | self._head[at + 1] << 8).encoding).name
+        return "utf-8"
+
+    def _variable_at(self, code: int) -> int:
+        """Return the offset of a status variable's value, up to the time zone's; 0 without that variable."""
         at, head = self.variables.start, self._head
-        while at in self.variables and (head[at] in _BEFORE_ZONE or head[at] == _CATALOG_CODE):
+        while at in self.variables and head[at] != code and head[at] in (*_BEFORE_ZONE, _CATALOG_CODE):
             at += 1 + _BEFORE_ZONE.get(head[at], 1 + head[at + 1])
-        return at + 1 if at in self.variables and head[at] == _ZONE_CODE else 0
+        return at + 1 if at in self.variables and head[at] == code else 0
 
     def set_zone(self, zone: str) -> None:
         """Changes the time zone in the events that the other methods return."""
-        at, head = self._zone_at(), bytearray(self._head)
+        at, head = self._variable_at(_ZONE_CODE), bytearray(self._head)
         head[at : at + 1 + head[at]] = bytes([len(zone)]) + zone.encode()
         self.variables = range(self.variables.start, self.variables.stop + len(head) - len(self._head))
         struct.pack_into("<H", head, HEADER_BYTES + 11, len(self.variables))
@@ -167,7 +178,7 @@ class Rewriter:
             converted = with_innodb(query.text)
             if len(converted) == len(query.text) or not self._keeps_lengths:
                 query.text = converted
-        statement = decoded(query.text)
+        statement = query.text.decode(query.encoding, "replace")
         ddl = judge(statement, query.database, self._scope, modes)
         if not isinstance(ddl, Ddl):
             return [*held, event if ddl else query.blanked()]

@@ -242,3 +242,15 @@ def test_all_before_a_refused_statement_arrives_and_nothing_after_it() -> None:
     with pytest.raises(StopError):
         pass_events(FakeSocket(b"".join(packets), 1 << 16), replica, Rewriter(Scope(), 9))
     assert replica.data == b"".join(packets[:2])
+
+
+@pytest.mark.parametrize(
+    ("collation", "encoding", "database"),
+    [(8, "cp1252", "größe"), (51, "cp1251", "магазин"), (45, "utf-8", "größe"), (2304, "utf-8", "магазин")],
+)
+def test_a_statement_is_read_in_its_clients_character_set(collation, encoding, database) -> None:
+    variables = b"\0" + bytes(4) + b"\6\3std" + struct.pack("<BHHH", 4, collation, 45, 45)
+    text = f"DROP PROCEDURE `{database}`.p".encode(encoding)
+    logged = event(QUERY, struct.pack("<IIBHH", 7, 0, 0, 0, len(variables)) + variables + b"\0" + text)
+    (sent,) = Rewriter(Scope([database]), 9).take(logged)
+    assert Query(sent).text == text
