@@ -55,6 +55,13 @@ _AWAIT_READER = """\
     tcp-request inspect-delay 1s
     tcp-request content accept if { nbsrv(reader) gt 0 } or { date(),sub(proc.started) gt 2 } or WAIT_END
 """
+#: For the writer's section, which gets the reader port's clients while no other member serves.
+_READERS_STAY_READ_ONLY = """\
+    tcp-response inspect-delay 15s
+    tcp-response content accept unless { fe_name -m str reader }
+    tcp-response content lua.make_read_only
+    tcp-response content reject unless { var(txn.may_greet) -m bool }
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -273,7 +280,7 @@ listen writer
     timeout client-fin 100ms
 {rules}.if feature(LUA)
 {delay}    tcp-request content lua.await_writer
-.else
+{_READERS_STAY_READ_ONLY if plan.is_single_writer else ""}.else
     tcp-request inspect-delay 1s
     tcp-request content accept if {{ nbsrv(writer) eq 1 }} or {{ date(),sub(proc.started) gt 2 }} or WAIT_END
 .endif

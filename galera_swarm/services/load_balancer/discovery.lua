@@ -52,10 +52,10 @@ local function add(address)
     return servers[1]
 end
 
--- The whole HTTP response, or "".
-local function get(address, path)
+-- The whole HTTP response, or "". The other scripts use it too.
+function get_from_member(address, path, seconds)
     local connection, response = core.tcp(), nil
-    connection:settimeout(TIMEOUT_SECONDS)
+    connection:settimeout(seconds)
     if connection:connect(address, HEALTH_PORT) then
         connection:send("GET " .. path .. " HTTP/1.1\r\nHost: load-balancer\r\n\r\n")
         response = connection:receive("*a")
@@ -83,9 +83,9 @@ local function review()
 end
 
 local function add_peers_of(member)
-    local body = get(member, "/peers"):match("\r\n\r\n(.*)") or ""
+    local body = get_from_member(member, "/peers", TIMEOUT_SECONDS):match("\r\n\r\n(.*)") or ""
     for address in body:gmatch("%d+%.%d+%.%d+%.%d+") do
-        if not members[address] and get(address, "/peers"):find("\r\nMember: ", 1, true) then
+        if not members[address] and get_from_member(address, "/peers", TIMEOUT_SECONDS):find("\r\nMember: ", 1, true) then
             local writer = add(address)
             if writer then
                 -- A server counts as up until its first check, and this one already accepts clients.

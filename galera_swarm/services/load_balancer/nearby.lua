@@ -1,7 +1,6 @@
 -- For a cluster in several datacenters. The reader backend's slots memberN are its backup servers, and each has a twin nearbyN
 -- that shares its health check. A twin is enabled only for a member in this load balancer's own segment.
 
-local HEALTH_PORT = 9200
 local REVIEW_MS = 250
 local TIMEOUT_SECONDS = 3
 local OWN_SEGMENT = os.getenv("GALERA_SEGMENT")
@@ -11,14 +10,8 @@ local asked_at = {}
 
 -- nil without an answer; "" from a member that has no segment. Any other path would count as a health check there.
 local function segment_of(address)
-    local connection, response = core.tcp(), nil
-    connection:settimeout(TIMEOUT_SECONDS)
-    if connection:connect(address, HEALTH_PORT) then
-        connection:send("GET /peers HTTP/1.1\r\nHost: load-balancer\r\n\r\n")
-        response = connection:receive("*a")
-    end
-    connection:close()
-    if response and response:find("\r\nMember: ", 1, true) then return response:match("\r\nSegment: (%d+)\r\n") or "" end
+    local response = get_from_member(address, "/peers", TIMEOUT_SECONDS)
+    if response:find("\r\nMember: ", 1, true) then return response:match("\r\nSegment: (%d+)\r\n") or "" end
 end
 
 local function review(slot, member, twin)

@@ -17,6 +17,21 @@ core.register_action("await_writer", { "tcp-req" }, function(txn)
     end
 end)
 
+-- A reader's session on the writer may log in only once that member has made it read-only (services/supervisor/fallback.py).
+-- The server's first packet is an error, or a greeting with a version and the session's id.
+local ERROR_PACKET, ANSWER_SECONDS = 0xff, 5
+
+core.register_action("make_read_only", { "tcp-res" }, function(txn)
+    local header = txn.res:data(0, 4)
+    local packet = header and #header == 4 and txn.res:data(4, (string.unpack("<I3", header)))
+    if not packet then return end
+    if packet:byte() ~= ERROR_PACKET then
+        local _, _, id = string.unpack("<BzI4", packet)
+        if not get_from_member(txn.f:bc_dst(), "/fallback/" .. id, ANSWER_SECONDS):find("^HTTP/1%.1 20") then return end
+    end
+    txn:set_var("txn.may_greet", true)
+end)
+
 -- Locks are local to a member, so no session of the writer port may stay on a former writer. That member asks
 -- for the cut with status 410. If it was frozen or cut off, the sign is that another member is the writer.
 local REVIEW_MS = 200

@@ -21,6 +21,7 @@ from typing import Any
 from galera_swarm.services.supervisor import health_port, slow_log, sql
 from galera_swarm.services.supervisor.balancers import Balancers
 from galera_swarm.services.supervisor.drain import Drains
+from galera_swarm.services.supervisor.fallback import Fallback
 from galera_swarm.services.supervisor.log import ErrorLog
 from galera_swarm.services.supervisor.memory_guard import GuardSession, MemoryGuard
 from galera_swarm.services.supervisor.memory_readings import Kernel
@@ -76,6 +77,7 @@ async def supervise(
         balancers=balancers,
         metrics=partial(metrics, files, program_dir),
         close_balancer=lambda address: closers.submit(drains.close_balancer, address),
+        make_read_only=Fallback(connect(seconds=3)).make_read_only,
     )
 
     _repeat("drain clients", drains.follow_stop_request, 0.2)

@@ -2,7 +2,7 @@
 
 import asyncio
 import re
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
 from galera_swarm.services.supervisor.balancers import Balancers
@@ -13,6 +13,7 @@ from galera_swarm.services.supervisor.rules import HAS_RESERVED, RESERVATION
 from galera_swarm.services.supervisor.run_files import RunFiles, first_line
 
 _IPV4 = re.compile(r"[0-9]+(\.[0-9]+){3}")
+_FALLBACK = re.compile(r"/fallback/([0-9]{1,10})")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -20,6 +21,7 @@ class Routes:
     """Health checks are answered from memory. Whatever reads the volume runs in another thread.
 
     metrics: returns the text for Prometheus. close_balancer: begins to close that address's sessions.
+    make_read_only: as in `Fallback`.
     """
 
     files: RunFiles
@@ -27,10 +29,15 @@ class Routes:
     balancers: Balancers
     metrics: Callable[[], str]
     close_balancer: Callable[[str], object]
+    make_read_only: Callable[[int], Awaitable[bool]]
 
     async def answer(self, request: Request) -> tuple[int, str]:
         if request.path == RESERVATION:
             return (HAS_RESERVED, "reserved") if self.role.has_reserved else (202, "free")
+        if session := _FALLBACK.fullmatch(request.path):
+            is_balancer = bool(self.balancers.host_patterns(only=request.address))
+            is_done = is_balancer and await self.make_read_only(int(session[1]))
+            return (200, "read-only") if is_done else (503, "cannot make that session read-only")
         match request.path:
             case "/leaving":
                 self.close_balancer(request.address)

@@ -22,7 +22,7 @@ from tests.e2e.ledger import Endpoint, connect
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 ALL = (1, 2, 3)
-READ_ONLY, NOT_REPLICATED = 1290, 4165
+READ_ONLY, READ_ONLY_SESSION, NOT_REPLICATED = 1290, 1792, 4165
 COM_RESET_CONNECTION = 0x1F
 SUPERVISOR = f"$(cat {RUN_DIR}/job-run_supervisor)"
 OBJECTS = """SELECT name, body FROM mysql.proc WHERE db = 'app' UNION ALL SELECT name, body FROM mysql.event
@@ -149,6 +149,39 @@ def test_a_statement_that_the_reader_port_refuses_changes_no_member(
         with pytest.raises(pymysql.Error) as refusal:
             reader.query(statement)
     assert (refusal.value.args[0], objects(members)) == (error, before)
+
+
+@pytest.mark.parametrize("passes_addresses", [True, False])
+def test_the_reader_port_stays_read_only_on_the_writer(
+    cluster: Balancers, members: Members, writer: int, passes_addresses: bool
+) -> None:
+    cluster.replace(1, client_address=passes_addresses)
+    (port,), before, name = cluster.endpoints, objects(members), f"galera-{writer}"
+    readers, (first, second) = replace(port, port=6447), others(writer)
+
+    def modes(endpoint: Endpoint) -> list[tuple[object, ...]]:
+        with session(endpoint) as client:
+            return rows(client, "SELECT @@wsrep_node_name, @@transaction_read_only")
+
+    eventually("the writer", lambda: cluster.writers() == {name})
+    with taken_out(members, first), taken_out(members, second):
+        eventually("no reader", lambda: not any(cluster.servers("reader").values()))
+        with session(readers) as reader, session(port) as client:
+            assert writes(client)
+            assert rows(reader, "SELECT member FROM visits ORDER BY id DESC LIMIT 1") == [(name,)]
+            for statement, error in (
+                ("DELETE FROM visits", READ_ONLY_SESSION),
+                ("DROP TABLE visits", READ_ONLY_SESSION),
+                ("CREATE PROCEDURE made() DO 0", READ_ONLY_SESSION),
+                ("SET PASSWORD = PASSWORD('another')", NOT_REPLICATED),
+            ):
+                with pytest.raises(pymysql.Error, match=str(error)):
+                    reader.query(statement)
+        with ThreadPoolExecutor(8) as pool:  # More sessions than the list keeps.
+            assert list(pool.map(modes, [readers, port] * 1100)) == [[(name, 1)], [(name, 0)]] * 1100
+        dump = f"MYSQL_PWD=word mariadb-dump -h {port.host} -P 6447 -u app --skip-ssl-verify-server-cert app"
+        assert "Dump completed" in members.inside(writer, dump)
+    assert objects(members) == before
 
 
 @pytest.mark.usefixtures("writer")
@@ -307,6 +340,7 @@ def test_the_last_member_takes_the_readers_too(cluster: Balancers, members: Memb
         members.stop(n)
     with session(replace(cluster.endpoints[0], port=6447)) as reader:
         assert rows(reader, "SELECT @@wsrep_node_name") == [(f"galera-{writer}",)]
+        assert not writes(reader)
     docker("kill", members.name(writer))
     members.start(*ALL)
     members.synced(*ALL)

@@ -98,24 +98,32 @@ server_id_option() {
 }
 
 # Prints the option for the statements that the server runs before it accepts clients.
-# The first lets dumps and our monitors read without waiting for other members' commits.
-# A dump would wait for the appliers that its own locks block, and a monitor must report a stalled member.
-# It also covers what read_only refuses only after it was replicated, such as CREATE PROCEDURE and SET
-# PASSWORD: a session that begins on a read-only member gets the method RSU, which wsrep_mode refuses first.
-# That is such a member's global value too (osu_method_statement), so a replica's SQL thread needs its own.
-# The user's init_connect runs afterwards. Ours is a SET, which also works without quorum or with an expired
-# password. MariaDB skips init_connect for accounts with CONNECTION ADMIN.
-# The others make our accounts need TLS exactly while this member has our certificate. Each member decides for
-# itself, since an SST or a restore brings the accounts of a server that may differ in that. With a
-# certificate from the user's my.cnf, @tls is NULL and nothing changes.
+#
+# init_connect lets dumps and our monitors read without waiting for other members' commits: a dump would wait
+# for the appliers that its own locks block, and a monitor must report a stalled member. It also makes the
+# sessions read-only that services/supervisor/fallback.py lists in it. The user's init_connect runs
+# afterwards. Ours is a SET, which also works without quorum or with an expired password. MariaDB skips
+# init_connect for accounts with CONNECTION ADMIN.
+#
+# MariaDB replicates some statements before it sees that they write, such as CREATE PROCEDURE and SET
+# PASSWORD. So those sessions, and all on a read-only member, get the method RSU, which wsrep_mode refuses
+# first. That is such a member's global value too (osu_method_statement), so a replica's SQL thread needs its
+# own.
+#
+# The last statements make our accounts need TLS exactly while this member has our certificate. Each member
+# decides for itself, since an SST or a restore brings the accounts of a server that may differ in that. With
+# a certificate from the user's my.cnf, @tls is NULL and nothing changes.
 init_file_option() {
     cat >"$run_dir/init.sql" <<-SQL && printf -- --init-file=%s "$run_dir/init.sql"
 		SET SESSION sql_mode = '', wsrep_on = OFF, sql_log_bin = OFF;
+		SET @is_listed = 'FIND_IN_SET(CONNECTION_ID(), ''fallback-sessions'')', @read_only = (SELECT MIN(variable_name)
+		    FROM information_schema.system_variables WHERE variable_name IN ('transaction_read_only', 'tx_read_only'));
 		SET GLOBAL init_connect = CONCAT_WS('; ', CONCAT('SET wsrep_sync_wait = IF(USER() REGEXP ''^(swarm_monitoring|galera_swarm_monitor)@'' OR EXISTS ',
 		    '(SELECT 1 FROM performance_schema.session_account_connect_attrs WHERE processlist_id = CONNECTION_ID() ',
 		    'AND attr_name = ''program_name'' AND attr_value IN (''mysqldump'', ''mydumper'')), 0, @@wsrep_sync_wait), ',
-		    'wsrep_OSU_method = IF(CONCAT(@@read_only) NOT IN (''0'', ''OFF'') AND FIND_IN_SET(''DISALLOW_LOCAL_GTID'', ',
-		    '@@wsrep_mode), ''RSU'', @@wsrep_OSU_method)'),
+		    @read_only, ' = @@', @read_only, ' OR ', @is_listed, ', ',
+		    'wsrep_OSU_method = IF((CONCAT(@@read_only) NOT IN (''0'', ''OFF'') OR ', @is_listed, ') ',
+		    'AND FIND_IN_SET(''DISALLOW_LOCAL_GTID'', @@wsrep_mode), ''RSU'', @@wsrep_OSU_method)'),
 		    IF(LENGTH(@@init_connect), @@init_connect, NULL));
 		SET GLOBAL init_slave = CONCAT_WS('; ', 'SET wsrep_OSU_method = TOI', IF(LENGTH(@@init_slave), @@init_slave, NULL));
 		$(osu_method_statement);

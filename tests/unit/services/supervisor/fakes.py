@@ -133,7 +133,12 @@ class FakeMember:
             balancers=self.balancers,
             metrics=lambda: "some metrics",
             close_balancer=self.seen.append,
+            make_read_only=self._make_read_only,
         )
+
+    async def _make_read_only(self, session_id: int) -> bool:
+        self.seen.append(f"read-only {session_id}")
+        return True
 
     def note(self, **texts: str) -> None:
         for name, text in texts.items():

@@ -148,3 +148,12 @@ def test_only_addresses_are_reported_as_peers(tmp_path: Path) -> None:
     for name, text in (("m1", "10.0.0.1\n"), ("m2", "\n"), ("m3", "10.0.0.3\n")):
         (member.files.keep_dir / "peers" / name).write_text(text)
     assert member.answer("/peers") == "200 10.0.0.1,10.0.0.3"
+
+
+@pytest.mark.parametrize(
+    ("address", "status", "seen"), [(BALANCER, "200", ["read-only 17"]), ("172.16.100.9", "503", [])]
+)
+def test_only_a_load_balancer_makes_a_session_read_only(tmp_path: Path, address, status, seen) -> None:
+    member = FakeMember(tmp_path, writer="")
+    member.answer("/writer")
+    assert (member.answer("/fallback/17", address=address)[:3], member.seen) == (status, seen)
