@@ -101,6 +101,20 @@ class Galera(pulumi.ComponentResource):
         self.prepared = [root, validated]
         gone = {index for index in range(len(args.hosts)) if self._member(index) in args.cluster.absent}
         turns = Turns(len(args.hosts), validated.writer.apply(self._index), gone)
+        self._declare_members(turns, absent)
+        last = self.synced[-1]
+        self.size, self.state, self.version = cluster_size(self.synced), last.state, last.version
+        self.endpoints = pulumi.Output.all(*[host.private_ip for host in args.hosts]).apply(
+            lambda addresses: [
+                {"member": self._member(index), "host": address, "port": args.port}
+                for index, address in enumerate(addresses)
+            ]
+        )
+        self.register_outputs({"cluster_uuid": self.cluster_uuid, "size": self.size})
+
+    def _declare_members(self, turns: Turns, absent: AbsentMembers) -> None:
+        """Declare each member with its readiness check. The first one bootstraps the cluster."""
+        args = self._args
         service_ids: dict[int, pulumi.Output[str]] = {}
         tls = args.cluster.tls
         bootstrap: ClusterBirth | None = None
@@ -125,15 +139,6 @@ class Galera(pulumi.ComponentResource):
                 bootstrap = self._initial_bootstrap(turns.before_bootstrap(service))
                 self.cluster_uuid = bootstrap.cluster_uuid
             self.synced.append(self._readiness_check(index, engine, service, bootstrap, [absent, ahead]))
-        last = self.synced[-1]
-        self.size, self.state, self.version = cluster_size(self.synced), last.state, last.version
-        self.endpoints = pulumi.Output.all(*[host.private_ip for host in args.hosts]).apply(
-            lambda addresses: [
-                {"member": self._member(index), "host": address, "port": args.port}
-                for index, address in enumerate(addresses)
-            ]
-        )
-        self.register_outputs({"cluster_uuid": self.cluster_uuid, "size": self.size})
 
     def _member(self, index: int) -> str:
         return f"{self._args.cluster.name}-{self._args.hosts[index].number}"
