@@ -2,21 +2,21 @@
 
 A session cannot learn by which port it came: MariaDB hides it from the process list during `init_connect`.
 But the server's greeting has the session's id, in plain text. So a load balancer holds the greeting back
-until that id is listed in `init_connect` (load_balancer/writer.lua, and `init_file_option` in flavor.sh).
+(load_balancer/writer.lua) until we hold a lock that is named after that id. `init_connect` looks for the lock
+(`init_file_option` in flavor.sh), since any account may do that.
 """
 
 import asyncio
+from collections import deque
 from concurrent.futures import ThreadPoolExecutor
 
 from galera_swarm.services.supervisor.log import ErrorLog
 from galera_swarm.services.supervisor.sql import Session, SqlError
 
-#: Puts an id first, and keeps about 500 earlier ones, which covers the logins that are under way. The list
-#: ends with the server's run, as its ids do. Only MariaDB runs what is in the comment.
-_LIST = (
-    "/*M! SET GLOBAL init_connect = REGEXP_REPLACE(@@init_connect,"
-    r" 'fallback-sessions([0-9,]{0,4000})(?![0-9])[0-9,]*', 'fallback-sessions,%d\\1') */"
-)
+#: A lock is released after this many later ones, which is more than the logins that can be under way.
+_HELD_LOCKS = 4096
+#: Only MariaDB runs what is in the comment.
+_LOCK = "/*M! SELECT GET_LOCK('galera-swarm-reader-{}', 0), RELEASE_LOCK('galera-swarm-reader-{}') */"
 
 
 class Fallback:
@@ -24,14 +24,18 @@ class Fallback:
 
     def __init__(self, session: Session) -> None:
         self._session, self._worker = session, ThreadPoolExecutor(1)
+        self._held: deque[int] = deque()
         self._errors = ErrorLog("make a reader's session read-only")
 
     async def make_read_only(self, session_id: int) -> bool:
         """Return whether the session will be read-only once it has logged in."""
+        oldest = self._held.popleft() if len(self._held) >= _HELD_LOCKS else 0
+        self._held.append(session_id)
+        locking = self._worker.submit(self._session.rows, _LOCK.format(session_id, oldest))
         try:
-            await asyncio.wrap_future(self._worker.submit(self._session.rows, _LIST % session_id))
+            answers = await asyncio.wrap_future(locking)
         except SqlError as exc:
             self._errors.failed(exc)
             return False
         self._errors.succeeded()
-        return True
+        return all(is_held for is_held, _ in answers)

@@ -165,7 +165,7 @@ def test_the_reader_port_stays_read_only_on_the_writer(
 
     eventually("the writer", lambda: cluster.writers() == {name})
     with taken_out(members, first), taken_out(members, second):
-        eventually("no reader", lambda: not any(cluster.servers("reader").values()))
+        eventually("no reader", lambda: modes(readers)[0][0] == name)
         with session(readers) as reader, session(port) as client:
             assert writes(client)
             assert rows(reader, "SELECT member FROM visits ORDER BY id DESC LIMIT 1") == [(name,)]
@@ -177,8 +177,8 @@ def test_the_reader_port_stays_read_only_on_the_writer(
             ):
                 with pytest.raises(pymysql.Error, match=str(error)):
                     reader.query(statement)
-        with ThreadPoolExecutor(8) as pool:  # More sessions than the list keeps.
-            assert list(pool.map(modes, [readers, port] * 1100)) == [[(name, 1)], [(name, 0)]] * 1100
+        with ThreadPoolExecutor(40) as pool:  # As when pools reconnect.
+            assert list(pool.map(modes, [readers, port] * 300)) == [[(name, 1)], [(name, 0)]] * 300
         dump = f"MYSQL_PWD=word mariadb-dump -h {port.host} -P 6447 -u app --skip-ssl-verify-server-cert app"
         assert "Dump completed" in members.inside(writer, dump)
     assert objects(members) == before

@@ -101,7 +101,7 @@ server_id_option() {
 #
 # init_connect lets dumps and our monitors read without waiting for other members' commits: a dump would wait
 # for the appliers that its own locks block, and a monitor must report a stalled member. It also makes the
-# sessions read-only that services/supervisor/fallback.py lists in it. The user's init_connect runs
+# reader port's sessions on the writer read-only (supervisor/fallback.py). The user's init_connect runs
 # afterwards. Ours is a SET, which also works without quorum or with an expired password. MariaDB skips
 # init_connect for accounts with CONNECTION ADMIN.
 #
@@ -116,13 +116,14 @@ server_id_option() {
 init_file_option() {
     cat >"$run_dir/init.sql" <<-SQL && printf -- --init-file=%s "$run_dir/init.sql"
 		SET SESSION sql_mode = '', wsrep_on = OFF, sql_log_bin = OFF;
-		SET @is_listed = 'FIND_IN_SET(CONNECTION_ID(), ''fallback-sessions'')', @read_only = (SELECT MIN(variable_name)
-		    FROM information_schema.system_variables WHERE variable_name IN ('transaction_read_only', 'tx_read_only'));
+		SET @is_reader = 'IS_USED_LOCK(CONCAT(''galera-swarm-reader-'', CONNECTION_ID())) IS NOT NULL';
+		SET @read_only = (SELECT MIN(variable_name) FROM information_schema.system_variables
+		    WHERE variable_name IN ('transaction_read_only', 'tx_read_only'));
 		SET GLOBAL init_connect = CONCAT_WS('; ', CONCAT('SET wsrep_sync_wait = IF(USER() REGEXP ''^(swarm_monitoring|galera_swarm_monitor)@'' OR EXISTS ',
 		    '(SELECT 1 FROM performance_schema.session_account_connect_attrs WHERE processlist_id = CONNECTION_ID() ',
 		    'AND attr_name = ''program_name'' AND attr_value IN (''mysqldump'', ''mydumper'')), 0, @@wsrep_sync_wait), ',
-		    @read_only, ' = @@', @read_only, ' OR ', @is_listed, ', ',
-		    'wsrep_OSU_method = IF((CONCAT(@@read_only) NOT IN (''0'', ''OFF'') OR ', @is_listed, ') ',
+		    @read_only, ' = @@', @read_only, ' OR ', @is_reader, ', ',
+		    'wsrep_OSU_method = IF((CONCAT(@@read_only) NOT IN (''0'', ''OFF'') OR ', @is_reader, ') ',
 		    'AND FIND_IN_SET(''DISALLOW_LOCAL_GTID'', @@wsrep_mode), ''RSU'', @@wsrep_OSU_method)'),
 		    IF(LENGTH(@@init_connect), @@init_connect, NULL));
 		SET GLOBAL init_slave = CONCAT_WS('; ', 'SET wsrep_OSU_method = TOI', IF(LENGTH(@@init_slave), @@init_slave, NULL));
