@@ -204,6 +204,23 @@ def test_the_reader_port_gets_the_writers_values_without_a_restart(
     assert members.sql(1, f"SELECT member FROM {notebook.TABLE} WHERE what = 'due'") == (("cluster-checks",),)
 
 
+def test_a_member_that_is_taken_out_delays_only_its_own_repair(
+    cluster: Balancers, members: Members, checks: Checks
+) -> None:
+    query = f"{CURRENT} SELECT token FROM app.people ORDER BY id"
+    members.sql(3, "SET GLOBAL wsrep_desync = ON")
+    try:
+        eventually(
+            "a comparison of two", lambda: checks.report().schemas.members == ["galera-1", "galera-2"], 40
+        )
+        members.sql(1, "ALTER TABLE app.people ADD token UUID DEFAULT UUID()")
+        eventually("the other reader's repair", lambda: members.sql(2, query) == members.sql(1, query), 60)
+    finally:
+        members.sql(3, "SET GLOBAL wsrep_desync = OFF")
+    eventually("its own repair", lambda: members.sql(3, query) == members.sql(1, query))
+    settle(cluster, checks)
+
+
 def test_an_operators_ddl_on_the_readers_is_only_reported(
     cluster: Balancers, members: Members, checks: Checks
 ) -> None:

@@ -34,6 +34,8 @@ _CREDIT_SECONDS = 240
 #: Without DDL, schemas are compared this often, in seconds. Accounts can also change by plain writes.
 _SCHEMA_SECONDS = 120
 _READ_SECONDS = 2.0
+#: A member that is desynced or locked for longer, as for a dump, is left out like one that is down.
+_UNSYNCED_SECONDS = 5
 _MIXED = "the members run different releases"
 _DIED = "cluster-checks restarted before it had finished; see `galera-swarm logs cluster-checks`"
 _TURN_SECONDS, _LEAST_REST_SECONDS = 0.5, 5.0
@@ -61,6 +63,7 @@ class Comparer:
         self._backed_off = self._rows_backed_off = 0.0
         self._has_work = self._is_mixed = False
         self._starts: int | None = None
+        self._unsynced_since: dict[str, float] = {}
         self.has_died = False
         self.schemas = self.rows = Compared()
         self.repairs: dict[str, str] = {}
@@ -108,11 +111,12 @@ class Comparer:
 
     def turn(self, samples: Mapping[str, Sample]) -> float:
         """Does what is due. Returns the seconds until the next turn."""
+        size, samples = len(samples), self._available(samples)
         if self._repairer and samples:
             self._repairer.watch(samples)
         try:
             with ExitStack() as sessions:
-                if not self._can_compare(samples) or not self._work(sessions, samples):
+                if not self._can_compare(samples, size) or not self._work(sessions, samples):
                     if self._repairer and self._repairer.is_changed and samples:
                         self._repairer.save(self._connect(samples, _first(samples), sessions))
                     return _TURN_SECONDS
@@ -124,11 +128,28 @@ class Comparer:
         self._error, self.failures, self.has_died = "", 0, False
         return _TURN_SECONDS
 
-    def _can_compare(self, samples: Mapping[str, Sample]) -> bool:
-        """Return False during an SST or a backup, and with mixed releases, whose definitions differ."""
+    def _available(self, samples: Mapping[str, Sample]) -> Mapping[str, Sample]:
+        """Leave out the readers that stay unsynced. The others may be serving wrong rows meanwhile."""
+        self._unsynced_since = since = {
+            name: self._unsynced_since.get(name, sample.at)
+            for name, sample in samples.items()
+            if not sample.is_synced
+        }
+        rest = {
+            name: sample
+            for name, sample in samples.items()
+            if sample.at - since.get(name, sample.at) < _UNSYNCED_SECONDS
+        }
+        return rest if only_writer(rest) and only_writer(samples) else samples
+
+    def _can_compare(self, samples: Mapping[str, Sample], size: int) -> bool:
+        """Return False during an SST or a backup, and with mixed releases, whose definitions differ.
+
+        size: how many members have answered.
+        """
         members = samples.values()
         self._is_mixed = len({sample.version for sample in members}) > 1
-        are_synced = all(sample.is_synced and sample.cluster_size == len(members) for sample in members)
+        are_synced = all(sample.is_synced and sample.cluster_size == size for sample in members)
         return len(members) > 1 and are_synced and not self._is_mixed
 
     def _work(self, sessions: ExitStack, samples: Mapping[str, Sample]) -> bool:

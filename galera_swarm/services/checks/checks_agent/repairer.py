@@ -75,9 +75,12 @@ class Repairer:
         source, resync = finding.right[0], self._state.resync
         if resync and self._is_declined():
             return f"{source} is right, but {resync.member} has not begun its resync; see its log"
-        if not resync and not self.stale and set(finding.wrong) <= set(finding.resynced):
+        if self._has_failed(finding):
             return f"{source} is right, but the repair has failed"
         return f"being repaired from {source}"
+
+    def _has_failed(self, finding: Finding) -> bool:
+        return not self._state.resync and not self.stale and set(finding.wrong) <= set(finding.resynced)
 
     def _is_declined(self) -> bool:
         resync = self._state.resync
@@ -111,7 +114,7 @@ class Repairer:
         state = self._state
         is_new = len(groups) > 1 and name not in state.findings and origin not in ("", *state.wrong)
         if is_new and is_attributable(name, groups, origin):
-            state.findings[name] = Finding([origin])
+            state.findings[name], state.needs_backup = Finding([origin]), True
         if not (finding := state.findings.get(name)):
             return
         wrong = finding.wrong
@@ -173,8 +176,9 @@ class Repairer:
         return self._needs_backup(samples) or self._has_expired()
 
     def _needs_backup(self, samples: Mapping[str, Sample]) -> bool:
-        """A backup waits until all members are right, so that it need not use the writer."""
-        return self._state.needs_backup and not samples.keys() & {*self._state.wrong}
+        """A backup waits until all members are right, so that it need not use the writer, or none will be."""
+        is_stuck = self._is_declined() or any(map(self._has_failed, self.findings.values()))
+        return self._state.needs_backup and (is_stuck or not samples.keys() & {*self._state.wrong})
 
     def _has_expired(self) -> bool:
         return any(time.time() - entry.time > _KEPT_SECONDS for entry in self._state.history[:1])

@@ -68,7 +68,7 @@ class Resync:
 
 @dataclass
 class Repairs:
-    """Stored in the cluster. cluster: its state UUID. needs_backup: a member has been repaired since."""
+    """Stored in the cluster. cluster: its state UUID. needs_backup: members have differed since."""
 
     cluster: str
     findings: dict[str, Finding] = field(default_factory=dict)

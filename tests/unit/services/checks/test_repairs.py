@@ -157,6 +157,14 @@ def test_a_backup_that_began_before_the_repair_does_not_count(cluster):
     assert "due" in cluster.session.stored
 
 
+def test_a_backup_gets_the_writers_values_even_if_no_member_is_repaired(cluster):
+    cluster.turn(VIEW, "bc", "a", origin="a")
+    assert "due" not in cluster.session.stored
+    cluster.now += 121  # b declines its resync
+    cluster.turn()
+    assert "due" in cluster.session.stored
+
+
 def test_attempts_are_limited_and_the_member_stays_out(cluster):
     orders = [cluster.turn(ROWS, "ab", "c", origin="a") for _ in range(4)]
     assert (len(cluster.copies), [order.resync for order in orders]) == (3, ["", "", "", "c1"])
