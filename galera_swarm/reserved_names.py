@@ -1,4 +1,4 @@
-"""Names a clash between a user's modules and our packages `components` and `providers`."""
+"""Names a clash between the modules of a user and our `components`, `providers` and `settings`."""
 
 import importlib.util
 import warnings
@@ -15,7 +15,8 @@ def check() -> None:
         if not (spec and spec.origin and Path(spec.origin).with_name(file).exists()):
             message = f"this program has a module {name} of its own, which hides galera-swarm's; rename yours"
             raise ImportError(message, name=name)
-        # Python prefers a package to a directory without `__init__.py`, whatever the path's order.
+    for name in (*_OURS, "settings"):
+        # Python prefers any module to a directory without `__init__.py`, whatever the path's order.
         if any(Path(name).glob("*.py")) and not Path(name, "__init__.py").exists():
-            message = f"galera-swarm's package {name} hides your directory {name}; rename yours"
+            message = f"galera-swarm's module {name} hides your directory {name}; rename yours"
             warnings.warn(message, stacklevel=1)

@@ -95,6 +95,7 @@ def test_a_provider_that_0_7_0_stored_for_such_a_program_is_found(program: Path)
         ("components/__init__.py", "this program has a module components of its own"),
         ("providers.py", "this program has a module providers of its own"),
         ("components/web.py", "hides your directory components; rename yours"),
+        ("settings/web.py", "hides your directory settings; rename yours"),
         ("services/__init__.py", ""),
         ("services/web.py", ""),
         ("settings.py", ""),
