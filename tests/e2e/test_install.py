@@ -8,6 +8,8 @@ import shutil
 import subprocess
 import sys
 import zipfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -15,6 +17,7 @@ import pytest
 from galera_swarm.launcher import pin
 from galera_swarm.launcher.carried import MODULES, own_files
 from tests.e2e.cloud import answers, docker, sandbox, sandbox_up
+from tests.e2e.releases import OLDEST_TO_UPDATE, checkout_of
 from tests.e2e.stack import ROOT, Stack, dev_config
 from tests.unit.launcher.repository import tree
 
@@ -173,24 +176,36 @@ def own_program(
 
 
 def in_own_program(program: Path, *words: str) -> str:
-    """Run the program's own `galera-swarm`, with a backend and a passphrase of the user's."""
+    """Run the program's own `galera-swarm`."""
+    return run("venv/bin/galera-swarm", *words, "--stack=own", cwd=program, **own_backend(program))
+
+
+def own_backend(program: Path) -> dict[str, str]:
+    """Return the variables for a backend and a passphrase of the user's."""
     passphrase = program / "passphrase"
     passphrase.write_text("test")
-    return run(
-        "venv/bin/galera-swarm",
-        *words,
-        "--stack=own",
-        cwd=program,
-        GALERA_SWARM_BACKEND="login",
-        PULUMI_BACKEND_URL=f"file://{program}?metadata=skip",
-        PULUMI_CONFIG_PASSPHRASE_FILE=str(passphrase),
-    )
+    return {
+        "GALERA_SWARM_BACKEND": "login",
+        "PULUMI_BACKEND_URL": f"file://{program}?metadata=skip",
+        "PULUMI_CONFIG_PASSPHRASE_FILE": str(passphrase),
+    }
 
 
-def configure(program: Path, server: dict[str, object]) -> None:
-    dev = dev_config()
+@contextmanager
+def on_a_server(program: Path) -> Iterator[None]:
+    """Configure the program for one existing server, so that it needs no sandbox of its own."""
+    key, dev = program / "key", dev_config()
+    run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key, cwd=program)
     config = {"host": dev["host"], "database": dev["database"], "backup": {"enabled": False}}
-    Stack("own", program / "Pulumi.own.yaml", config).set("servers.existing", [server | {"name": "db-1"}])
+    with sandbox_up():
+        added = sandbox("plain", "add", "own-program", f"--key={key}.pub", "--user=deploy", "--reinstall")
+        assert added.returncode == 0, added.stderr
+        try:
+            server = json.loads(added.stdout) | {"keyFile": str(key), "name": "db-1"}
+            Stack("own", program / "Pulumi.own.yaml", config).set("servers.existing", [server])
+            yield
+        finally:
+            sandbox("plain", "remove", "own-program")
 
 
 def test_mypy_checks_the_calls_of_a_program_with_modules_of_its_own(own_program: Path) -> None:
@@ -204,21 +219,44 @@ def test_mypy_checks_the_calls_of_a_program_with_modules_of_its_own(own_program:
 @pytest.mark.long
 @pytest.mark.timeout(1200)
 def test_up_runs_beside_a_users_modules(own_program: Path) -> None:
-    """On an existing server, so that the program needs no sandbox of its own."""
-    key = own_program / "key"
-    run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key, cwd=own_program)
-    with sandbox_up():
-        added = sandbox("plain", "add", "own-program", f"--key={key}.pub", "--user=deploy", "--reinstall")
-        assert added.returncode == 0, added.stderr
-        try:
-            configure(own_program, json.loads(added.stdout) | {"keyFile": str(key)})
-            in_own_program(own_program, "up", "--yes")
-            assert json.loads(in_own_program(own_program, "output", "--json"))["mine"] == 3
-            assert "demo" in in_own_program(own_program, "sql", "-e", "SHOW DATABASES").split()
-            assert "would change nothing" in in_own_program(own_program, "preview")
-            in_own_program(own_program, "down", "--yes", "--delete-data")
-        finally:
-            sandbox("plain", "remove", "own-program")
+    with on_a_server(own_program):
+        in_own_program(own_program, "up", "--yes")
+        assert json.loads(in_own_program(own_program, "output", "--json"))["mine"] == 3
+        assert "demo" in in_own_program(own_program, "sql", "-e", "SHOW DATABASES").split()
+        assert "would change nothing" in in_own_program(own_program, "preview")
+        in_own_program(own_program, "down", "--yes", "--delete-data")
+
+
+@pytest.mark.long
+@pytest.mark.timeout(1200)
+def test_plain_pulumi_opens_the_state_that_the_wheel_of_0_7_0_wrote(wheel: Path, tmp_path: Path) -> None:
+    """That wheel stored its providers in another form than a clone does."""
+    release, program = checkout_of(OLDEST_TO_UPDATE, tmp_path / "release"), tmp_path / "program"
+    for words in (["init", "-q"], ["add", "--all"], ["commit", "-qm", "a"]):
+        run(*GIT, *words, cwd=release)
+    program.mkdir()
+    (program / "Pulumi.yaml").write_text(OWN_FILES["Pulumi.yaml"])
+    (program / "__main__.py").write_text(re.sub(r".*tools.*\n", "", OWN_FILES["__main__.py"]))
+    run(sys.executable, "-m", "venv", "venv", cwd=program)
+
+    def install(*words: str | Path) -> None:
+        run("venv/bin/pip", "install", "--no-compile", *words, cwd=program)
+
+    def pulumi(*words: str) -> str:
+        return run("pulumi", *words, "--stack=own", "--non-interactive", cwd=program, **own_backend(program))
+
+    install(f"galera-swarm[pieces] @ {wheel.as_uri()}")
+    install("--no-deps", "--force-reinstall", release)
+    with on_a_server(program):
+        pulumi("stack", "init")
+        pulumi("up", "--yes", "--skip-preview")
+        install("--no-deps", "--force-reinstall", wheel)
+        pulumi("preview")
+        pulumi("refresh", "--yes", "--skip-preview")
+        pulumi("up", "--yes", "--skip-preview")
+        pulumi("preview", "--expect-no-changes")
+        pulumi("destroy", "--yes", "--skip-preview")
+        assert not json.loads(pulumi("stack", "export"))["deployment"].get("resources")
 
 
 def quickstart() -> dict[str, str]:
