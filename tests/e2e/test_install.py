@@ -243,7 +243,9 @@ def test_plain_pulumi_opens_the_state_that_the_wheel_of_0_7_0_wrote(wheel: Path,
         run("venv/bin/pip", "install", "--no-compile", *words, cwd=program)
 
     def pulumi(*words: str) -> str:
-        return run("pulumi", *words, "--stack=own", "--non-interactive", cwd=program, **own_backend(program))
+        activated = {"VIRTUAL_ENV": f"{program}/venv", "PATH": f"{program}/venv/bin:{os.environ['PATH']}"}
+        variables = own_backend(program) | activated | {"GALERA_SWARM_PASSWORDS_STORED": "own"}
+        return run("pulumi", *words, "--stack=own", "--non-interactive", cwd=program, **variables)
 
     install(f"galera-swarm[pieces] @ {wheel.as_uri()}")
     install("--no-deps", "--force-reinstall", release)
