@@ -13,7 +13,7 @@ from galera_swarm.services.agent_common.login import AGENT_USER
 from galera_swarm.services.agent_common.waiting import wait_for
 from galera_swarm.services.supervisor import sessions
 from galera_swarm.services.supervisor.balancers import Balancers
-from galera_swarm.services.supervisor.health import ANY, WRITER
+from galera_swarm.services.supervisor.health import ANY, READER, WRITER
 from galera_swarm.services.supervisor.health_port import ask
 from galera_swarm.services.supervisor.log import say
 from galera_swarm.services.supervisor.member import Drain
@@ -38,6 +38,8 @@ class Drains:
     connect: Callable[[], Session]
 
     def close(self, condition: str) -> None:
+        if self.role.is_taking_over:  # Otherwise its readers would reconnect to it.
+            wait_for(lambda: self.balancers.are_paused(READER), 3, every=0.05)
         with closing(self.connect()) as session:
             close_between_transactions(session, condition, is_urgent=self.role.has_reserved)
 

@@ -4,7 +4,7 @@
 203   yes, for lack of a better member
 404   no, but keep the existing sessions
 503   no, and close them
-410   no, and close them without a second check, since the next writer is waiting
+410   no, and close them, since this member has handed the writes over, or taken them
 """
 
 from galera_swarm.services.supervisor.member import Drain, Health, Member

@@ -47,6 +47,7 @@ class WriterRole:
         self._view = View()
         self._last_turn = self._read_only_due = self._unsought_after = clock()
         self._handover: Handover | None = None
+        self._claimed = clock()
         self.stage = Stage.FOLLOWER
         if files.has(run_files.RESERVED):
             self._resume()
@@ -67,6 +68,12 @@ class WriterRole:
     @property
     def has_reserved(self) -> bool:
         return self.stage in (Stage.RESERVED, Stage.WRITER)
+
+    @property
+    def is_taking_over(self) -> bool:
+        """Return whether it is about to be the writer, or its readers still have time to leave."""
+        is_new = not self.is_writer or self._clock() - self._claimed <= rules.CUT_AFTER
+        return self.has_reserved and self._handover is None and is_new
 
     @property
     def is_cut(self) -> bool:
@@ -145,7 +152,7 @@ class WriterRole:
         self._server.allow_local_reads()
         if self._policy.is_enforced and not is_standby and not self._open():
             return
-        self._handover = None
+        self._handover, self._claimed = None, self._clock()
         self._enter(Stage.WRITER)
         say("This member is now the writer")
 

@@ -241,6 +241,35 @@ def test_a_handover_moves_the_writes_and_the_events(
     members.sql(writer, "DROP EVENT app.tick")
 
 
+def test_no_readers_session_stays_on_the_next_writer(
+    cluster: Balancers, members: Members, writer: int
+) -> None:
+    """Some sessions never leave their transaction, and others begin all through the handover."""
+    readers, held = replace(cluster.endpoints[0], port=6447), []
+
+    def begin() -> bool:
+        with suppress(pymysql.Error):
+            client = session(readers)
+            client.query("START TRANSACTION WITH CONSISTENT SNAPSHOT")
+            held.append((rows(client, "SELECT @@wsrep_node_name")[0][0], client))
+        return True
+
+    eventually("a session on each reader", lambda: begin() and len({name for name, _ in held}) == 2)
+    with taken_out(members, writer):
+        eventually(
+            "another writer", lambda: begin() and cluster.writers().isdisjoint({f"galera-{writer}", "nobody"})
+        )
+        successor = cluster.agreed()
+        eventually("one reader", lambda: begin() and sum(cluster.servers("reader").values()) == 1)
+        stayed = [client for name, client in held if name == successor]
+        eventually("their end", lambda: not any(map(is_alive, stayed)), 12)
+        forget_tls_errors()
+        assert all(is_alive(client) for name, client in held if name != successor)
+    for _, client in held:
+        with suppress(pymysql.Error):
+            client.close()
+
+
 def test_the_next_writer_has_a_commit_that_was_under_way(
     cluster: Balancers, members: Members, writer: int
 ) -> None:

@@ -157,3 +157,19 @@ def test_only_a_load_balancer_makes_a_session_read_only(tmp_path: Path, address,
     member = FakeMember(tmp_path, writer="")
     member.answer("/writer")
     assert (member.answer("/fallback/17", address=address)[:3], member.seen) == (status, seen)
+
+
+@pytest.mark.parametrize(
+    ("notes", "seconds", "sessions", "status"),
+    [
+        ({"writer": ""}, 6, 2, "410"),
+        ({"writer": ""}, 4, 2, "404"),
+        ({"writer": ""}, 6, 0, "404"),
+        ({}, 6, 2, "200"),
+    ],
+)
+def test_the_readers_that_stay_on_a_new_writer_are_cut(tmp_path, notes, seconds, sessions, status) -> None:
+    member = FakeMember(tmp_path, **notes)
+    member.clock.now += seconds
+    state = {"x-haproxy-server-state": f"NOLB; name=reader/member1; weight=1/2; scur={sessions}/9; qcur=0"}
+    assert member.answer("/reader", state)[:3] == status
