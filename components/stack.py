@@ -20,7 +20,7 @@ from components.stack_infrastructure import declare_infrastructure
 from components.stack_services import Services, declare_services
 from components.stack_topology import guard_topology, planned_topology, record_topology
 from components.swarm_api import check_environment
-from galera_swarm.settings import Settings, held_ports
+from galera_swarm.settings import Settings, default_tls, held_ports
 from providers.topology import TopologyArgs
 
 #: Called with the settings, the planned topology, and a reference to the stack as last deployed.
@@ -72,6 +72,12 @@ def _export_outputs(infra: Infrastructure, services: Services, fleet: Fleet) -> 
     )
     if services.etcd:
         export_etcd(infra, services.etcd)
+    if default_tls.is_pending(infra.settings.config):
+        pulumi.export(default_tls.OUTPUT, "required")
+        pulumi.log.warn(
+            "the members get TLS for replication in two rolling restarts; `galera-swarm up` starts the second"
+            " by itself, plain `pulumi up` has to be repeated"
+        )
     if held := held_ports.held_ports(infra.settings):
         pulumi.export(held_ports.OUTPUT, held)
         pulumi.log.warn(

@@ -1,9 +1,9 @@
-"""Chooses the defaults of `database.tls`: the modes that the members already run, or those for a new stack.
+"""Chooses the defaults of `database.tls`, from the modes that the members already run.
 
 Each of the two modes, for `clients` and for traffic between `members`, is none, optional or required.
 Every stack offers TLS to clients if it can, since our own logins need it, and requires it while a SQL port is
-public. Members that replicate without TLS keep doing so: the first to restart with it could not reach the
-others. `settings.parse` calls `settled`.
+public. Members that replicate without TLS get it in two runs, through `optional`: the first to restart with
+`required` could not reach the others. `settings.parse` calls `settled`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -19,18 +19,22 @@ _SERVICE: Final = "docker:index/service:Service"
 _BOOTSTRAP: Final = "pulumi-python:dynamic/galera:ClusterBirth"
 _DEMAND: Final = "pulumi-python:dynamic/galera:TlsDemand"
 _GUARD: Final = "pulumi-python:dynamic/topology:TopologyGuard"
+_SETTLED: Final = "pulumi-python:dynamic/topology:TopologySettled"
 #: The resource types that show the members' TLS modes.
-RESOURCE_TYPES: Final = frozenset({_SERVICE, _BOOTSTRAP, _GUARD, _DEMAND})
+RESOURCE_TYPES: Final = frozenset({_SERVICE, _BOOTSTRAP, _GUARD, _DEMAND, _SETTLED})
+#: The output that exists while the members' default needs one more run.
+OUTPUT: Final = "pendingTls"
 #: A label that only the members' services have.
 _LABEL: Final = "galera-swarm.cluster"
 
 
 @dataclass(frozen=True, kw_only=True)
 class MemberTls:
-    """The two modes of `database.tls`."""
+    """The two modes of `database.tls`. is_interrupted: some members may still replicate only without TLS."""
 
     clients: str = "none"
     members: str = "none"
+    is_interrupted: bool = False
 
 
 #: The defaults for a new stack.
@@ -53,7 +57,13 @@ def of_members(resources: Sequence[Mapping[str, Any]]) -> MemberTls | None:
             for whose in ("CLIENTS", "MEMBERS")
         )
         is_demanded = any(kind == _DEMAND for kind, _ in living)
-        return MemberTls(clients="required" if is_demanded else clients, members=members)
+        is_interrupted = members == "optional" and not (
+            all(found.get("GALERA_TLS_MEMBERS", "none") != "none" for found in environments)
+            and any(kind == _SETTLED and held["record"]["topology"].get("tls") for kind, held in living)
+        )
+        return MemberTls(
+            clients="required" if is_demanded else clients, members=members, is_interrupted=is_interrupted
+        )
     if not any(kind == _BOOTSTRAP for kind, _ in living):
         return None
     # The services are gone from the state, but the topology guard still enforces their last mode.
@@ -83,21 +93,29 @@ def _agreed(modes: Sequence[str]) -> str:
     return modes[0] if len({*modes}) == 1 else "optional"
 
 
-def settled(config: StackConfig, runs: MemberTls | None) -> tuple[StackConfig, str]:
-    """Return the configuration with both TLS modes filled in, and a note if a new stack would encrypt more.
+def settled(config: StackConfig, runs: MemberTls | None) -> StackConfig:
+    """Return the configuration with both TLS modes filled in.
 
     runs: the members' deployed modes; None for a new stack.
     """
-    tls, new = config.database.tls, NEW if _supports_default(config) else MemberTls()
-    current = runs or new
+    tls = config.database.tls
+    current = runs or (NEW if _supports_default(config) else MemberTls())
     clients = tls.clients if _is_set(tls, "clients") else _default_for_clients(config, current.clients)
-    members = tls.members if _is_set(tls, "members") else current.members
-    if runs is None and clients == "none" and not _is_set(tls, "members"):
-        members = "none"  # member TLS needs client TLS
+    if _is_set(tls, "members"):
+        members: str = tls.members
+    elif clients == "none" or not _supports_default(config):  # member TLS needs client TLS
+        members = runs.members if runs else "none"
+    else:
+        members = "optional" if current.members == "none" or current.is_interrupted else "required"
     values = {**dict(tls), "clients": clients, "members": members}
     chosen = DatabaseTls.model_construct({*tls.model_fields_set}, **values)  # remembers what the user wrote
-    database = config.database.model_copy(update={"tls": chosen})
-    return config.model_copy(update={"database": database}), _advice(tls, chosen, new)
+    return config.model_copy(update={"database": config.database.model_copy(update={"tls": chosen})})
+
+
+def is_pending(config: StackConfig) -> bool:
+    """Return whether the next run would require TLS between the members, given a `settled` configuration."""
+    tls = config.database.tls
+    return tls.members == "optional" and not _is_set(tls, "members") and _supports_default(config)
 
 
 def _default_for_clients(config: StackConfig, current: str) -> str:
@@ -123,19 +141,3 @@ def _supports_default(config: StackConfig) -> bool:
         return False
     options = my_cnf.read(database.my_cnf)
     return not any(my_cnf.is_about_tls(option) for option in options)
-
-
-#: For each mode of the members: what stays unencrypted, and the modes to set, one per `up`.
-_UNENCRYPTED: Final = {
-    "none": ("replication", "optional, then required"),
-    "optional": ("part of the replication", "required"),
-}
-
-
-def _advice(written: DatabaseTls, chosen: DatabaseTls, new: MemberTls) -> str:
-    """Return how to get the TLS of a new stack, as a clause for `running.upgrade_note`."""
-    is_chosen = chosen.clients == "none" or _is_set(written, "members")
-    if is_chosen or new == MemberTls() or chosen.members not in _UNENCRYPTED:
-        return ""
-    traffic, steps = _UNENCRYPTED[chosen.members]
-    return f"{traffic} in plain text (new stacks use TLS; set database.tls.members: {steps})"

@@ -71,7 +71,7 @@ def parse(
     ports = ports or writers.Deployed()
     config = existing.in_order(spread.settled(shape.config, in_group or {}), records or {})
     config, kept = running.kept(writers.settled(config, ports), images or {})
-    config, without_tls = default_tls.settled(running.kept_in_place(config, prometheus), tls)
+    config = default_tls.settled(running.kept_in_place(config, prometheus), tls)
     config = sizing.kept(datacenters.kept(config, unaware=unaware), fixed=fixed, sizes=sizes)
     config = failure_detection.kept(config, fast=fast)
     config = site_privileges.kept(config, privileges)
@@ -96,7 +96,7 @@ def parse(
     problems = _problems(shape, context, encrypted, extra_checks) + obstacles
     if any(not problem.is_warning for problem in problems):
         return problems
-    note = running.upgrade_note(kept, without_tls)
+    note = running.upgrade_note(kept)
     return Settings(
         stack=stack,
         root=root,

@@ -139,11 +139,8 @@ def kept(config: StackConfig, running: Images) -> tuple[StackConfig, tuple[Kept,
     return config.model_copy(update=sections), tuple(found)
 
 
-def upgrade_note(kept_images: Sequence[Kept], tls: str = "") -> str:
-    """Return one sentence on the kept images and how to upgrade them; empty if there is nothing to report.
-
-    tls: the note from `default_tls.settled`.
-    """
+def upgrade_note(kept_images: Sequence[Kept]) -> str:
+    """Return one sentence on the kept images and how to upgrade them; empty if there is nothing to report."""
     ways = {
         kept_image: ", then ".join(release_series.way(kept_image.image, kept_image.newest))
         for kept_image in kept_images
@@ -152,7 +149,6 @@ def upgrade_note(kept_images: Sequence[Kept], tls: str = "") -> str:
         f"{kept_image.image} (new stacks get {kept_image.newest}; set {kept_image.key}: {way})"
         for kept_image, way in ways.items()
     ]
-    each += [tls] if tls else []
     if not each:
         return ""
     return f"this stack keeps its current versions and settings until you change them: {', '.join(each)}"

@@ -4,10 +4,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from typing import Any
 
-from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.client.server_clocks import common_offset
 from galera_swarm.cli.status.live import StackNow
-from galera_swarm.settings import default_tls, release_series, running
+from galera_swarm.settings import release_series, running
 from galera_swarm.settings.model import StackConfig
 from galera_swarm.settings.shape import read_shape
 from providers.swarm import docker_releases
@@ -16,7 +15,7 @@ from providers.swarm import docker_releases
 _DATABASE = "database.image"
 
 
-def upkeep(sections: Mapping[str, Any], now: StackNow, today: date, outputs: Outputs) -> tuple[str, ...]:
+def upkeep(sections: Mapping[str, Any], now: StackNow, today: date) -> tuple[str, ...]:
     """Return one sentence for each concern, with the setting to change. Empty when all is well.
 
     sections: the stack's configuration. In the sandbox, the age of the default images is not reported, since
@@ -26,8 +25,7 @@ def upkeep(sections: Mapping[str, Any], now: StackNow, today: date, outputs: Out
     ours = [(str(service["Image"]), found) for service in now.services if (found := _runs(service, config))]
     # `kept` are the images that the stack still runs although a new stack would get newer ones.
     _, kept = running.kept(config, {product.key: image for image, (product, _) in ours})
-    tls = _tls(outputs)
-    note = running.upgrade_note(kept, default_tls.settled(config, tls)[1] if tls else "")
+    note = running.upgrade_note(kept)
     newest = running.newest_images(config).values() if config.cloud.is_on_this_machine else ()
     spared = [release_series.runs(image) for image in newest]
     releases = [found for _, found in ours if found not in spared]
@@ -52,15 +50,6 @@ def _docker(now: StackNow, config: StackConfig) -> Iterator[str]:
             f"Docker on {', '.join(odd)} cannot share an encrypted network with the other servers' releases:"
             " upgrade it to 29.2.1 or newer"
         )
-
-
-def _tls(outputs: Outputs) -> default_tls.MemberTls | None:
-    """Return the members' deployed TLS modes; None before the first `up` has finished."""
-    if "topology" not in outputs:
-        return None
-    is_shown = {"authority", "ownCertificate"} & outputs.get("database", {}).keys()
-    between = (outputs["topology"].get("topology") or {}).get("tls")
-    return default_tls.MemberTls(clients="optional" if is_shown else "none", members=between or "none")
 
 
 def _concerns(

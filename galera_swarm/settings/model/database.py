@@ -102,7 +102,7 @@ class DatabaseTls(Section):
     `root` must use it. `required`, the default once a SQL port is public, rejects every plain connection."""
 
     members: Annotated[Literal["none", "optional", "required"], _OPEN] = "none"
-    """Mutual TLS for replication and SST; `required` for new MariaDB stacks. Change a running cluster through
+    """Mutual TLS for replication and SST; `required` by default on MariaDB. Change a running cluster through
     `optional`, with one `galera-swarm up` per step."""
 
     certificate: Annotated[str, AfterValidator(as_written)] | None = None

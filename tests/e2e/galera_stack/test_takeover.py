@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from galera_swarm.settings import stack_file
+from galera_swarm.settings import default_tls, stack_file
 from tests.e2e.balancer_clients import balancer_ports, writers
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
@@ -98,6 +98,8 @@ def take_over(stack: Stack, client_host: str = "%") -> Ledger:
     assert [urn for urn in not_in_place if NEVER_REPLACED.search(urn)] == []
     with Ledger(cluster.endpoints, cluster.password, client_host=client_host) as ledger:
         stack.up()
+        if default_tls.OUTPUT in stack.outputs():
+            stack.up()
         ledger.await_writes()
 
     assert len(ledger.acknowledged) > 100
@@ -105,6 +107,7 @@ def take_over(stack: Stack, client_host: str = "%") -> Ledger:
     assert set(before) <= set(now)
     same = ["servers", *(name for name in before if "Password" in name)]
     assert [name for name in same if now[name] != before[name]] == []
+    assert now["topology"]["topology"]["tls"] == "required"
     assert now["database"]["clusterUuid"] == before["database"]["clusterUuid"]
     cluster = Cluster.of(now)  # the members have moved to ports of their own
     assert kept - volumes_and_networks(cluster) == set()

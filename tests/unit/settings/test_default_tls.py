@@ -13,6 +13,7 @@ NONE = MemberTls()
 CLIENTS = MemberTls(clients="optional")
 DEMANDED = MemberTls(clients="required", members="required")
 HALF_WAY = MemberTls(clients="optional", members="optional")
+INTERRUPTED = MemberTls(clients="optional", members="optional", is_interrupted=True)
 HOMOGENEOUS: dict[str, Any] = {"database.mode": "homogeneous", "etcd.enabled": True}
 
 
@@ -51,54 +52,42 @@ def test_a_new_stack_gets_tls_where_possible(changes: dict[str, Any], clients: s
 @pytest.mark.parametrize(
     ("changes", "runs", "clients", "members"),
     [
-        ({}, NONE, "optional", "none"),
+        ({}, NONE, "optional", "optional"),
         ({"database.tls.clients": "none"}, NONE, "none", "none"),
         ({"database.myCnf": "[mysqld]\nssl_cert = /a.pem\nssl_key = /a.key"}, NONE, "none", "none"),
         ({"database.flavor": "percona-xtradb-cluster"}, NONE, "none", "none"),
-        ({}, CLIENTS, "optional", "none"),
-        ({}, HALF_WAY, "optional", "optional"),
+        ({}, CLIENTS, "optional", "optional"),
+        ({}, INTERRUPTED, "optional", "optional"),
+        ({}, HALF_WAY, "optional", "required"),
+        ({"database.tls.members": "none"}, NONE, "optional", "none"),
         ({}, NEW, "optional", "required"),
-        (HOMOGENEOUS, NONE, "optional", "none"),
+        (HOMOGENEOUS, NONE, "optional", "optional"),
         (HOMOGENEOUS, NEW, "optional", "required"),
-        ({"database.tls.clients": "optional"}, NONE, "optional", "none"),
+        ({"database.tls.clients": "optional"}, NONE, "optional", "optional"),
         ({"database.tls.members": "optional"}, NONE, "optional", "optional"),
         ({"database.tls.members": "optional"}, NEW, "optional", "optional"),
         ({"database.tls.members": "required"}, DEMANDED, "required", "required"),
     ],
 )
-def test_a_running_stack_offers_tls_to_clients_and_keeps_its_replication(
+def test_a_running_stack_offers_tls_to_clients_and_takes_one_step_for_its_replication(
     changes: dict[str, Any], runs: MemberTls, clients: str, members: str
 ) -> None:
     assert chosen(changes, runs) == (clients, members)
 
 
 @pytest.mark.parametrize(
-    ("changes", "runs", "expected"),
+    ("changes", "runs", "is_pending"),
     [
-        ({}, NONE, "replication in plain text (new stacks use TLS; set database.tls.members: optional, th"),
-        (
-            {},
-            CLIENTS,
-            "replication in plain text (new stacks use TLS; set database.tls.members: optional, th",
-        ),
-        (
-            {},
-            HALF_WAY,
-            "part of the replication in plain text (new stacks use TLS; set database.tls.members",
-        ),
-        ({}, NEW, ""),
-        ({"database.tls.clients": "none"}, NONE, ""),
-        ({"database.tls.clients": "optional", "database.tls.members": "none"}, CLIENTS, ""),
-        (HOMOGENEOUS, NONE, "replication in plain text"),
+        ({}, NONE, True),
+        ({}, INTERRUPTED, True),
+        ({}, HALF_WAY, False),
+        ({}, None, False),
+        ({"database.tls.clients": "none"}, NONE, False),
+        ({"database.tls.members": "optional"}, NONE, False),
     ],
 )
-def test_the_note_explains_how_to_get_the_tls_of_new_stacks(
-    changes: dict[str, Any], runs: MemberTls, expected: str
-) -> None:
-    note = sound(spoil(changes), tls=runs).note
-    assert expected in note
-    assert bool(expected) is bool(note)
-    assert note.count("\n") == 0
+def test_only_the_defaults_first_step_asks_for_a_second_run(changes, runs, is_pending) -> None:
+    assert default_tls.is_pending(sound(spoil(changes), tls=runs).config) == is_pending
 
 
 BALANCER: dict[str, Any] = {"loadBalancer.enabled": True}
@@ -141,12 +130,17 @@ def resource(kind: str, **outputs: Any) -> dict[str, Any]:
 DEMAND = "pulumi-python:dynamic/galera:TlsDemand"
 
 
+def reached(tls: str | None) -> dict[str, Any]:
+    return resource("pulumi-python:dynamic/topology:TopologySettled", record={"topology": {"tls": tls}})
+
+
 def member(**env: str) -> dict[str, Any]:
     labels = [{"label": "galera-swarm.cluster", "value": "galera"}]
     return resource(SERVICE, labels=labels, taskSpec={"containerSpec": {"env": env}})
 
 
 WITH = member(GALERA_TLS_CLIENTS="optional", GALERA_TLS_MEMBERS="required")
+OPTIONAL = member(GALERA_TLS_CLIENTS="optional", GALERA_TLS_MEMBERS="optional")
 AGENT = resource(SERVICE, labels=[], taskSpec={"containerSpec": {"env": {"GALERA_MEMBER": "galera-1"}}})
 
 
@@ -159,13 +153,18 @@ AGENT = resource(SERVICE, labels=[], taskSpec={"containerSpec": {"env": {"GALERA
         ([WITH, resource(DEMAND)], MemberTls(clients="required", members="required")),
         ([member(), member()], NONE),
         ([member(GALERA_TLS_CLIENTS="optional")], CLIENTS),
-        ([member(), member(GALERA_TLS_CLIENTS="optional", GALERA_TLS_MEMBERS="optional")], HALF_WAY),
+        ([member(), member(GALERA_TLS_CLIENTS="optional", GALERA_TLS_MEMBERS="optional")], INTERRUPTED),
+        ([OPTIONAL, OPTIONAL, reached(None)], INTERRUPTED),
+        ([member(), OPTIONAL, reached("optional")], INTERRUPTED),
+        ([OPTIONAL, OPTIONAL, reached("optional")], HALF_WAY),
+        ([WITH, OPTIONAL, reached("optional")], HALF_WAY),
         ([WITH, {**member(), "delete": True}], NEW),
         ([resource(BOOTSTRAP), resource(GUARD, tls="required")], NEW),
         ([resource(BOOTSTRAP), resource(GUARD, tls=None)], NONE),
     ],
     ids=[
-        *("empty", "no member yet", "all", "all and demanded", "none", "clients", "half way"),
+        *("empty", "no member yet", "all", "all and demanded", "none", "clients", "some members"),
+        *("not verified", "on the way back", "half way", "some require it"),
         *("one that goes", "services lost", "services lost without"),
     ],
 )
@@ -179,5 +178,5 @@ def test_going_from_required_to_none_in_one_step_is_refused() -> None:
     assert ["set it to optional first" in problem.text for problem in problems if not problem.is_warning] == [
         True
     ]
-    assert chosen({}, runs) == ("required", "none"), "also when the key is taken out"
-    assert chosen({"database.tls.clients": "optional"}, runs) == ("optional", "none")
+    assert chosen({}, runs) == ("required", "optional"), "also when the key is taken out"
+    assert chosen({"database.tls.clients": "optional"}, runs) == ("optional", "optional")

@@ -33,8 +33,13 @@ from galera_swarm.workstation.terminal.layout import show
 Confirm = Callable[[str], None]
 #: Deploys the named stack like `bring_up`, and returns the number of changed resources by operation.
 Deploy = Callable[[str], Mapping[str, int]]
-#: The output `OUTPUT` of settings/held_ports.py, which is slow to load, and the resource that has it.
-HELD_PORTS, _STACK = "heldPorts", "pulumi:pulumi:Stack"
+#: The outputs `OUTPUT` of settings/held_ports.py and default_tls.py, which are slow to load.
+HELD_PORTS, PENDING_TLS = "heldPorts", "pendingTls"
+#: What a second run is for, by the output that asks for it.
+_SECOND_RUN = {
+    HELD_PORTS: "The members require TLS now; opening the public SQL ports",
+    PENDING_TLS: "All members can replicate with TLS now; restarting them to require it",
+}
 
 
 class NotSyncedError(ToolError):
@@ -110,12 +115,13 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
 
 
 def _deploy(stack: EngineStack, begin: Callable[[], None], *, verbose: bool) -> Mapping[str, int]:
-    """Run Pulumi, and once more if it has kept a public SQL port closed (settings/held_ports.py)."""
+    """Run Pulumi, and once more if a step towards TLS has to follow the first run."""
     changes = stack.change("up", verbose=verbose, events=RunEvents(on_change=begin))
     resources = stack.deployment().get("resources") or ()
-    if not any(HELD_PORTS in found.get("outputs", ()) for found in resources if found["type"] == _STACK):
+    root = next((found for found in resources if found["type"] == "pulumi:pulumi:Stack"), {})
+    if not (reasons := [text for name, text in _SECOND_RUN.items() if name in root.get("outputs", ())]):
         return changes
-    print_message("The members require TLS now; opening the public SQL ports")
+    print_message("\n".join(reasons))
     return Counter(changes) + Counter(stack.change("up", verbose=verbose, events=RunEvents()))
 
 

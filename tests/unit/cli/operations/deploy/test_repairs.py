@@ -15,6 +15,7 @@ from galera_swarm.cli.operations.repair.plan import Plan, Repair
 from galera_swarm.cli.operations.repair.services import plan_services
 from galera_swarm.cli.status import after_up, backup
 from galera_swarm.cli.status.services import VIEWS
+from galera_swarm.settings import default_tls
 from galera_swarm.workstation.errors import ToolError
 from providers.ssh import SshError
 from providers.stateless import StatelessProvider
@@ -58,8 +59,10 @@ def test_repairs_are_shown_before_the_question_and_wait_for_it(monkeypatch, tmp_
     repair.assert_not_called()
 
 
-@pytest.mark.parametrize(("outputs", "runs"), [({}, 1), ({up.HELD_PORTS: [6446]}, 2)])
-def test_a_held_port_gets_one_more_run(monkeypatch, tmp_path, outputs, runs) -> None:
+@pytest.mark.parametrize(
+    ("outputs", "runs"), [({}, 1), ({up.HELD_PORTS: [6446]}, 2), ({default_tls.OUTPUT: "required"}, 2)]
+)
+def test_a_step_towards_tls_gets_one_more_run(monkeypatch, tmp_path, outputs, runs) -> None:
     with playing(monkeypatch, tmp_path, outputs=outputs, changed={"update": 2}) as log:
         assert up.bring_up("dev") == {"update": 2 * runs}
     assert log.count("up") == runs
