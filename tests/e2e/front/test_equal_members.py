@@ -10,7 +10,7 @@ from tests.e2e.balancer_clients import balancer_ports, lose_the_writer, print_re
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
 from tests.e2e.homogeneous import deployed
-from tests.e2e.ledger import Ledger, ask
+from tests.e2e.ledger import Ledger, ask, client_ports
 from tests.e2e.stack import Stack, await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
@@ -60,3 +60,17 @@ def test_a_rolling_update_by_the_swarm_refuses_no_write(stack: Stack, outputs: d
     for endpoint in cluster.endpoints:
         assert ask(endpoint, password, "SELECT @@slow_query_log_file") == [("rolled.log",)]
         assert ledger.lost_on(endpoint) == set()
+
+
+def test_the_members_change_to_several_writers_and_back(stack: Stack) -> None:
+    for value, read_only in (("all", [0, 0, 0]), ("one", [0, 1, 1])):
+        stack.set("database.writers", value)
+        stack.up(timeout=1200)
+        outputs = stack.outputs()
+        cluster = Cluster.of(outputs)
+        found = [cluster.ask(member, "SELECT @@read_only")[0][0] for member in cluster.members]
+        assert sorted(found) == read_only
+        for port in client_ports(outputs):
+            with Ledger([port], cluster.password, name=value) as ledger:
+                ledger.await_writes()
+        assert stack.changes() == {}

@@ -150,3 +150,13 @@ def test_a_replaced_first_server_gets_its_uploads_back(stack: Stack, outputs: di
     assert restored.returncode == 0, restored.stderr
     await_whole(stack)
     assert stack.changes() == {}
+
+
+def test_everything_also_works_with_several_writers(stack: Stack, outputs: dict[str, Any]) -> None:
+    assert outputs["database"]["writers"] == "one"
+    stack.set("database.writers", "all")
+    stack.up(timeout=1800)
+    await_whole(stack)
+    cluster = Cluster.of(stack.outputs())
+    assert {cluster.ask(member, "SELECT @@read_only")[0][0] for member in cluster.members} == {0}
+    assert stack.changes() == {}
