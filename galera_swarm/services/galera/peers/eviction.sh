@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # This file evicts a peer as soon as its server process has ended, so that writes do not wait for Galera's
-# suspect timeout. The rules have the numbers of "Evicting a dead member" in docs/explanation/failover.md.
+# suspect timeout. The rules have the numbers of "Evicting a dead member" in docs/internals/member-rules.md.
 #
 # Each member keeps a lifeline to every peer: a connection of the peer protocol that stays open after the
 # signed reply. The peer closes it when its server exits, and the peer's kernel closes it when the whole
