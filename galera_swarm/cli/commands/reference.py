@@ -14,7 +14,7 @@ _HEAD = """\
 `galera-swarm` works in any directory of a project, and runs the project's own version of a command.
 `--stack NAME` selects the stack; the default is `$STACK`, or `dev`. The commands `new`, `update`, `convert`,
 `run` and `completion` manage [projects](../how-to/project.md). `--verbose` shows Pulumi's full output,
-and `--json` a [stable format](json.md).
+and `--json` a [stable format](json.md). `galera-swarm COMMAND --help` describes each command in full.
 
 ## Exit codes
 
@@ -30,40 +30,14 @@ and `--json` a [stable format](json.md).
 `sql` and `ssh` exit with the code of the program on the server, and with 255 if SSH fails. `make` turns every
 failure into 2, so scripts should call `galera-swarm`.
 
-### Partly done
-
-With status 5, what the command has done stays in effect, and its output on stdout is valid.
-
-| Command | What is missing |
-| --- | --- |
-| `up`, the rotations | A [repair](../how-to/change-settings.md#repairs) or a check was not possible. |
-| `refresh` | A resource could not be read. |
-| `down` | An existing server was not cleaned up, or `--delete-data` found no volumes in the state. |
-| `recover-state` | The copy lacks a later run, or a server that may have a newer copy did not answer. |
-| `rotate-authority` | It deployed pending changes, and took no new step. |
-| `check` | The state could not be read, so the file was only checked as a new stack's. |
-| `logs`, `top-queries`, `report` | A server or member could not be read. |
-| `backup` | The backup can be restored, but has no checksums for its restore test. |
-| `verify-backup` | Tables or older backups were not compared, or the result could not be stored. |
-| `backup-copy` | Snapshots were refused for their dates, or the copy could not be recorded for `status`. |
-| `backup-copy`, `backups --find`, `restore` | The newest writes may not be in the archive. |
-| `restore --into` | Objects such as triggers were [left out](../how-to/restore-table.md) of the copy. |
-| `acknowledge` | A member did not answer, or old data that should be deleted is still there. |
-
-A loss that you accept with an option, such as `--force`, `--stale` or `--absent`, does not change the status.
+With status 5, what the command has done stays in effect, and its output on stdout is valid. A loss that you
+accept with an option, such as `--force`, `--stale` or `--absent`, does not change the status.
 
 ## Refused arguments
 
-Every command refuses a word that it does not take, and suggests the nearest one. `NAME=value` is accepted for
-the command's own options, and for the [variables](environment.md) that galera-swarm, Pulumi or a provider
-reads. A command that changes anything also refuses these, before it starts:
-
-- An empty value, such as `--to ""` or `STACK=`, which usually comes from a script's unset variable.
-- Two different values for an option that takes one.
-- A variable in the environment that seems to limit a destructive command, but would be ignored: `DRY_RUN=1`,
-  or an option such as `TO` or `SERVER`. Pass the option instead.
-- A destructive command while a variable such as `PULUMI_TARGET` or `PULUMI_OPTION_EXCLUDE` is set.
-- A destructive command that names no stack while `PULUMI_STACK` names another stack than `dev`.
+Before it starts, a command refuses a word that it does not take. One that changes anything also refuses an
+empty value, such as `--to ""` from a script's unset variable. A destructive command refuses to run while the
+environment has a variable that seems to limit it, such as `DRY_RUN=1` or `PULUMI_TARGET`.
 
 ## Confirmation
 
@@ -77,11 +51,21 @@ exits with 1, unless it has `--yes`. `up` and the rotations ask only if their pr
 `make restore STACK=prod TO="2026-12-18 16:20:05" YES=1`. A switch takes 1, true, yes or on, and 0, false, no
 or off. Put variables after `make`: it ignores many in the environment, including `YES`, `FORCE` and `KEPT`.
 Those that narrow a command, such as `TABLE` and `INTO`, count there too.
-
-All targets and variables on make's command line are checked before the first command runs. With several
-targets, a variable that narrows a command must apply to every destructive target. Variables for your own
-targets, and those of a calling make, pass unless they look like such a variable.
 """
+
+#: For these commands the page links to a guide, which says what their details in `--help` say.
+_GUIDES = {
+    "recover-state": "../runbooks/deployment.md#the-state-is-missing",
+    "doctor": "server-checks.md",
+    "connect": "../how-to/connect.md#get-connection-settings",
+    "top-queries": "../how-to/logs.md#find-the-top-queries",
+    "report": "../how-to/logs.md#write-a-bug-report",
+    "patch": "../how-to/patch.md",
+    "rejoin": "../runbooks/servers.md#a-server-is-broken",
+    "backups": "../how-to/restore.md#choose-the-moment",
+    "backup-copy": "../how-to/backup.md#keep-a-second-copy",
+    "cutover": "../how-to/migrate.md#cut-over",
+}
 
 
 def _name(option: Option | Argument) -> str:
@@ -95,7 +79,9 @@ def markdown() -> str:
         parts.append(f"## {title}\n")
         for command in group:
             parts.append(f"### `{command.name}`\n\n{command.summary}.\n")
-            if command.details:
+            if guide := _GUIDES.get(command.name):
+                parts.append(f"See [the details]({guide}).\n")
+            elif command.details:
                 lines = command.details.splitlines()
                 parts.append(
                     "\n".join(f"  {line}" if line.startswith("  ") else line for line in lines) + "\n"

@@ -80,8 +80,7 @@ class Backup(Service):
     IMAGES: ClassVar = ("image", "store_image", "agent_image")
 
     enabled: Annotated[bool, Field(json_schema_extra={"open": True})] = False
-    """Take backups. Default: on outside the sandbox, if the mode, flavor and release support them. Changing
-    this causes a rolling restart, because members need a binary log."""
+    """Take backups. Default: on outside the sandbox, if the mode, flavor and release support them."""
 
     schedule: str = "17 3 * * *"
     """Cron schedule of backups, in UTC."""

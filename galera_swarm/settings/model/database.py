@@ -102,8 +102,7 @@ class DatabaseTls(Section):
     `root` must use it. `required`, the default once a SQL port is public, rejects every plain connection."""
 
     members: Annotated[Literal["none", "optional", "required"], _OPEN] = "none"
-    """Mutual TLS for replication and SST; `required` by default on MariaDB. Change a running cluster through
-    `optional`, with one `galera-swarm up` per step."""
+    """Mutual TLS for replication and SST; `required` by default on MariaDB."""
 
     certificate: Annotated[str, AfterValidator(as_written)] | None = None
     """Your own certificate to present to clients, with any intermediates, in PEM and in any order."""
@@ -138,7 +137,7 @@ class Database(Section):
     """Additional services of the same cluster, in mode `homogeneous`."""
 
     flavor: flavors.Name = "mariadb"
-    """Database server. It cannot be changed after the initial bootstrap."""
+    """Database server."""
 
     image: str | None = None
     """Image of the members; by default `mariadb:11.8` or `percona/percona-xtradb-cluster:8.4`. MariaDB must
@@ -171,7 +170,7 @@ class Database(Section):
 
     auto_size: bool | None = None
     """Derive connections, redo log, gcache, appliers and table caches from the smallest server. On for new
-    stacks; a running stack keeps what it has."""
+    stacks."""
 
     gcache_mb: Annotated[int, Field(ge=16, le=1048576)] | None = None
     """Size of the gcache in MB; derived by default, or 256 without `autoSize`. A member rejoins by IST if
@@ -181,23 +180,22 @@ class Database(Section):
     """Maximum client connections per member; derived by default, or 151 without `autoSize`."""
 
     failure_detection: Literal["fast", "tolerant"] | None = None
-    """`tolerant` evicts a member that is silent for 5 s. `fast` waits 1.5 s, so it fails over sooner, but can
-    evict a member that is only overloaded. New stacks are `tolerant`; a running stack keeps what it has.
-    Several datacenters always wait 5 s."""
+    """`tolerant`, the default for new stacks, evicts a member that is silent for 5 s. `fast` waits 1.5 s in
+    one datacenter, and can evict a member that is only overloaded."""
 
     query_statistics: bool = False
     """Record the time of statements in `performance_schema`, for `galera-swarm top-queries` and the
-    dashboard. Changing this restarts the members."""
+    dashboard."""
 
     slow_log: bool = False
-    """Log statements that take over a second, for `galera-swarm logs NAME --slow`; about 200 MB at most."""
+    """Log statements that take over a second, for `galera-swarm logs NAME --slow`."""
 
     audit_log: bool = False
-    """Log logins, DDL and account changes, for `galera-swarm logs NAME --audit`; 500 MB at most."""
+    """Log logins, DDL and account changes, for `galera-swarm logs NAME --audit`."""
 
     datacenter_aware: bool | None = None
     """With members in several datacenters, use a Galera segment for each, nearby donors and readers, and WAN
-    timeouts. On for new stacks; a running stack keeps what it has."""
+    timeouts. On for new stacks."""
 
     init_scripts: str | None = None
     """Directory of SQL dumps and shell scripts to run once, at the initial bootstrap; relative to the
@@ -217,7 +215,7 @@ class Database(Section):
 
     monitor_password: SecretStr | None = None
     """Password of the members' own accounts in data that `galera-swarm down` has kept on existing servers;
-    `down` sets it. It is read only when a stack is created."""
+    `down` sets it."""
 
     tls: DatabaseTls = DatabaseTls()
     """TLS for clients and replication."""

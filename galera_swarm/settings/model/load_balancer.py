@@ -47,9 +47,8 @@ class LoadBalancer(Service):
 
     client_address: Annotated[bool, _OPEN] = False
     """Pass each client's address to the members, by the PROXY protocol. A user's `host` then has to match the
-    client, not the load balancer. A client can forge its address (MDEV-40878). Deployed load balancers keep
-    what they have. For new ones with `database.writers: one`, it is on if the stack is already running or a
-    user has a `host`."""
+    client, which can forge its address. Deployed load balancers keep what they have. For new ones with
+    `database.writers: one`, it is on if the stack is already running or a user has a `host`."""
 
     public: tuple[PortName, ...] = ()
     """Ports to open on the public interface too."""

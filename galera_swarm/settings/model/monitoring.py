@@ -83,7 +83,7 @@ class Monitoring(Service):
     PORTS: ClassVar = ("port", "alerts.port", "grafana.port")
 
     enabled: bool = False
-    """Run Prometheus. Changing this restarts the load balancers, the checks, Consul and backup agents."""
+    """Run Prometheus."""
 
     server: str | None = None
     """Server that runs Prometheus and stores the metrics. Default: the first without a member, or else the

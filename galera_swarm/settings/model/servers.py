@@ -210,9 +210,9 @@ class Servers(Section):
     """ID of a placement group, which holds at most five servers."""
 
     spread: bool | None = None
-    """Put each group of four servers (`db-1` to `db-4`, …) on four physical hosts. Skips transient servers
-    and those with a `placementGroup` or `dedicatedHost`. On for a new stack outside the sandbox, unless it
-    has `fallbackDatacenters`."""
+    """Put each group of four servers on four physical hosts. Skips transient servers and those with a
+    `placementGroup` or `dedicatedHost`. On for a new stack outside the sandbox, unless it has
+    `fallbackDatacenters`."""
 
     security_group: bool = False
     """Filter the public interfaces with a cloud security group. It has the rules of `host.firewall`, even if
