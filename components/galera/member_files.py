@@ -26,7 +26,7 @@ _FLAVOR_DIRECTORIES: Mapping[Name, tuple[str, ...]] = {"mariadb": (), "percona-x
 _SCRIPTS = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "galera"
 #: The folders that group the scripts by job. A container has all scripts directly in INSIDE, where commands
 #: find them in members of every release.
-_FOLDERS = ("bootstrap", "election", "events", "peers", "server", "supervision", "transfer")
+_FOLDERS = ("bootstrap", "election", "peers", "server", "supervision", "transfer")
 #: The supervisor, and the agents' modules that it imports.
 _SUPERVISOR = (
     "supervisor/*.py",

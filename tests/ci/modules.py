@@ -243,8 +243,12 @@ MODULES = (
     ),
     Module("galera_service/eviction", 7, 36, _members("peers/eviction")),
     Module(
-        "galera_service/events", 2, 11, _members("events/events", "events/schedule", "supervision/tables")
+        "galera_service/events",
+        2,
+        11,
+        f"{_supervisor('event', 'register', 'schedule', 'alter_events')} {_members('supervision/tables')}",
     ),
+    Module("galera_service/events_mysql", 1, 31, _supervisor("register", "schedule")),
     Module(
         "galera_service/init_scripts",
         2,

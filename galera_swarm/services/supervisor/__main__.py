@@ -21,12 +21,14 @@ from typing import Any
 from galera_swarm.services.supervisor import health_port, slow_log, sql
 from galera_swarm.services.supervisor.balancers import Balancers
 from galera_swarm.services.supervisor.drain import Drains
+from galera_swarm.services.supervisor.events import Events
 from galera_swarm.services.supervisor.fallback import Fallback
 from galera_swarm.services.supervisor.log import ErrorLog
 from galera_swarm.services.supervisor.memory_guard import GuardSession, MemoryGuard
 from galera_swarm.services.supervisor.memory_readings import Kernel
 from galera_swarm.services.supervisor.metrics import metrics
 from galera_swarm.services.supervisor.priority import set_user_keeping_nice
+from galera_swarm.services.supervisor.register import Register
 from galera_swarm.services.supervisor.repair import Repair
 from galera_swarm.services.supervisor.role import SOON, WriterRole
 from galera_swarm.services.supervisor.routes import Routes
@@ -90,6 +92,9 @@ async def supervise(
     guard = GuardSession(sql.Session(str(socket), logins[-1:], seconds=10), connect(seconds=10))
     _repeat("guard the memory", MemoryGuard(files, guard, Kernel(), time.monotonic).watch, 0.2)
     _repeat("report progress", WorkReport(files, transfer_dir).sample, SAMPLE_SECONDS)
+    register = Register(sql.Session(str(socket), logins[:-1], seconds=20))
+    events = Events(files, register, time.monotonic, has_single_writer=policy.is_enforced)
+    _repeat("coordinate the events", events.turn, 1)
     _rotate_slow_log(files, connect(seconds=4))
     headers = {"Member": files.name, "Segment": environment.get("GALERA_SEGMENT", "")}
     async with await health_port.listen(
@@ -115,15 +120,18 @@ def _become_mysql() -> None:
     set_user_keeping_nice(user.pw_uid)
 
 
-def _repeat(doing: str, task: Callable[[], None], seconds: float) -> None:
+def _repeat(doing: str, task: Callable[[], float | None], seconds: float) -> None:
+    """seconds: the pause between turns, unless the task returns one."""
+
     def loop() -> None:
         errors = ErrorLog(doing)
         while True:
+            pause = None
             try:
-                task()
+                pause = task()
             except Exception as exc:  # noqa: BLE001 -- a failed task must not end
                 errors.failed(exc)
-            time.sleep(seconds)
+            time.sleep(pause or seconds)
 
     threading.Thread(target=loop, daemon=True).start()
 

@@ -13,6 +13,7 @@ from galera_swarm.services.agent_common.login import AGENT_USER
 from galera_swarm.services.agent_common.waiting import wait_for
 from galera_swarm.services.supervisor import sessions
 from galera_swarm.services.supervisor.balancers import Balancers
+from galera_swarm.services.supervisor.events import hand_over_events
 from galera_swarm.services.supervisor.health import ANY, READER, WRITER
 from galera_swarm.services.supervisor.health_port import ask
 from galera_swarm.services.supervisor.log import say
@@ -54,6 +55,7 @@ class Drains:
     def follow_stop_request(self) -> None:
         if self.files.has(STOP_REQUEST):
             try:
+                hand_over_events(self.files)
                 if self.balancers.seek_writer():
                     self._drain_for_stop()
             finally:

@@ -74,10 +74,16 @@ def refine_phase(phase: str, status: str, *, was_primary: bool) -> str:
 
 
 @functools.lru_cache(maxsize=1)
-def parse_view(members: str, own_name: str) -> View:
-    """Order the members by the time of joining, on which all agree. So a returning member comes last."""
+def members_by_age(members: str) -> tuple[tuple[str, str], ...]:
+    """Return each name and address by the time of joining, on which all agree. A returning member is last."""
     entries = (entry.groups() for entry in map(_VIEW_ENTRY.match, members.split(",")) if entry)
     by_age = sorted(entries, key=lambda entry: (entry[2], entry[1], entry[0], entry[3]))
-    names, addresses = [entry[4] for entry in by_age], tuple(entry[5] for entry in by_age)
+    return tuple((entry[4], entry[5]) for entry in by_age)
+
+
+@functools.lru_cache(maxsize=1)
+def parse_view(members: str, own_name: str) -> View:
+    by_age = members_by_age(members)
+    names, addresses = [name for name, _ in by_age], tuple(address for _, address in by_age)
     own = names.index(own_name) if own_name in names else len(names)
     return View(older=addresses[:own], younger=addresses[own + 1 :])

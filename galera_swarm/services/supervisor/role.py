@@ -199,7 +199,7 @@ class WriterRole:
         has_readers = self._server.has_local_readers()
         if has_readers and not is_gentle:
             self._server.kill_local_readers()
-        # An event that starts on a read-only member fails (events.sh).
+        # An event that starts on a read-only member fails (events.py).
         is_busy = is_gentle and (has_readers or (self._policy.is_enforced and self._files.has("runs-events")))
         if handover and not self._have_sessions_ended(handover, member, is_busy=is_busy):
             return False

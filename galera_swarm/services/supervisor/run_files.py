@@ -4,7 +4,14 @@ import os
 import threading
 from pathlib import Path
 
-from galera_swarm.services.supervisor.member import Drain, Health, Member, parse_view, refine_phase
+from galera_swarm.services.supervisor.member import (
+    Drain,
+    Health,
+    Member,
+    members_by_age,
+    parse_view,
+    refine_phase,
+)
 
 #: These exist while the member is the writer, and from its reservation until its handover has ended.
 WRITER, RESERVED = "writer", "reserved"
@@ -16,6 +23,9 @@ STOP_REQUEST = "drain-request"
 WAS_STANDBY = "was-standby"
 #: This exists while the member waits for its repair.
 DIFFERS = "differs"
+#: These exist while this member's event scheduler is on, while the supervisor switches it, and once the
+#: server is about to stop.
+RUNS_EVENTS, SWITCHES_EVENTS, LEAVES_EVENTS = "runs-events", "switches-events", "leaves-events"
 _DRAINING = "draining"
 
 
@@ -74,6 +84,10 @@ class RunFiles:
         """Return whether a member of that name is in the view."""
         return f"/{member}/" in self.read("view_now")
 
+    def member_names(self) -> list[str]:
+        """Return the members of the view, oldest first."""
+        return [name for name, _ in members_by_age(self.read("view_now").partition(" ")[2])]
+
     def observe(self) -> Member:
         was_primary = self.has("was_primary")
         phase = refine_phase(self.read("phase") or "recovering", self.read("status"), was_primary=was_primary)
@@ -109,4 +123,8 @@ class RunFiles:
 
     def is_standby(self) -> bool:
         """Return whether the whole cluster is read-only (server/read_only.sh). This reads the volume."""
-        return self.has("read-only") or (self.data_dir / "mysql/galera_swarm_read_only.frm").exists()
+        return self.has("read-only") or self.has_read_only_table()
+
+    def has_read_only_table(self) -> bool:
+        """The table ends a moment before the member opens. This reads the volume."""
+        return (self.data_dir / "mysql/galera_swarm_read_only.frm").exists()

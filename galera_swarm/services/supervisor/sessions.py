@@ -9,7 +9,7 @@ from typing import Protocol
 from galera_swarm.services.agent_common.login import AGENT_USER
 from galera_swarm.services.supervisor.log import say
 from galera_swarm.services.supervisor.memory_rules import Census, Listed
-from galera_swarm.services.supervisor.sql import Session, SqlError, is_refusal
+from galera_swarm.services.supervisor.sql import Session, SqlError, is_mariadb, is_refusal
 
 #: Only our own programs use the socket and the loopback address.
 CLIENTS = "host LIKE '%:%' AND host NOT LIKE '127.0.0.1:%'"
@@ -133,7 +133,7 @@ class Percona:
 
 
 def flavor_of(session: Session) -> Flavor:
-    return MariaDb() if "MariaDB" in session.rows("SELECT VERSION()")[0][0] else Percona()
+    return MariaDb() if is_mariadb(session) else Percona()
 
 
 def close_between_transactions(session: Session, condition: str, *, is_urgent: bool) -> None:

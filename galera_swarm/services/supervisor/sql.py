@@ -106,6 +106,38 @@ class Session:
         self._connection = None
 
 
+class Scripts:
+    """Runs statements that rely on each other's settings or transaction, and so need the same connection.
+
+    setup: the statements with which each connection begins.
+    """
+
+    def __init__(self, session: Session, setup: Sequence[str]) -> None:
+        self._session, self._setup = session, setup
+        self._prepared: object = None
+
+    def run(self, *statements: str | bytes) -> list[tuple[Any, ...]]:
+        """Return the rows of all. An error closes the connection, so nothing half done outlasts it."""
+        connection = self._session.open()
+        rows: list[tuple[Any, ...]] = []
+        try:
+            with connection.cursor() as cursor:
+                for statement in statements if connection is self._prepared else (*self._setup, *statements):
+                    cursor.execute(statement)
+                    rows += cursor.fetchall()
+                    while cursor.nextset():
+                        rows += cursor.fetchall()
+        except Exception:
+            self._session.close()
+            raise
+        self._prepared = connection
+        return rows
+
+
+def is_mariadb(session: Session) -> bool:
+    return "MariaDB" in session.rows("SELECT VERSION()")[0][0]
+
+
 def is_refusal(error: SqlError) -> bool:
     """Return whether the server has answered with this error."""
     return bool(error.args) and is_from_server(error.args[0])

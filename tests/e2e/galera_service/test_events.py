@@ -8,7 +8,7 @@ from datetime import datetime
 import pytest
 
 from tests.e2e.galera_service.conftest import closed_at_the_end
-from tests.e2e.galera_service.members import NOTES, Members, docker, eventually
+from tests.e2e.galera_service.members import NOTES, RUN_DIR, Members, docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -103,6 +103,16 @@ def test_a_statement_on_another_member_takes_effect(members: Members) -> None:
     members.sql(2, "DROP EVENT jobs.made")
 
 
+def test_the_events_outlast_the_runners_supervisor(members: Members) -> None:
+    job = f"cat {RUN_DIR}/job-run_supervisor"
+    before = members.inside(1, job)
+    members.inside(1, f"kill -KILL {before}")
+    eventually("a new supervisor", lambda: members.inside(1, job) != before)
+    goes_on(members, 1)
+    assert runners(members, 1) == ["galera-1"]
+    assert "manually" not in members.evidence(1)
+
+
 def test_the_next_member_goes_on_when_one_stops_dies_or_is_cut_off(members: Members) -> None:
     members.sql(
         1,
@@ -151,6 +161,19 @@ def test_the_scheduler_is_one_switch_for_the_cluster(members: Members) -> None:
     members.sql(runner % 3 + 1, "SET GLOBAL event_scheduler = ON")
     eventually("on, where it was", lambda: switch() == 1 and on() == [runner])
     goes_on(members, 1)
+
+
+def test_an_event_keeps_its_name_definer_and_character_set(members: Members) -> None:
+    with members.connection(2, 60) as client:
+        client.query("SET NAMES latin1")
+        client.query(
+            "CREATE DEFINER = `o'dd`@`%` EVENT jobs.`ä``%s` ON SCHEDULE EVERY 1 DAY"
+            " STARTS NOW() + INTERVAL 1 DAY DO DO 0".encode("latin1")
+        )
+    asked = "SELECT name, definer, character_set_client, status FROM mysql.event WHERE interval_field = 'DAY'"
+    expected = (("ä`%s", "o'dd@%", "latin1", "ENABLED"),)
+    eventually("enabled", lambda: all(members.sql(n, asked) == expected for n in (1, 2, 3)), 30)
+    members.sql(2, "DROP EVENT jobs.`ä``%s`")
 
 
 def test_a_slow_drop_database_ends_while_an_event_starts(members: Members) -> None:

@@ -82,7 +82,7 @@ def test_the_most_changed_code_comes_first_and_the_due_shift_keeps_its_place() -
 
 def test_a_small_fix_that_lands_by_itself_gets_its_modules() -> None:
     plan = choose(
-        [Commit(0, EVERYTHING), Commit(24 * HOUR, {"galera_swarm/services/galera/events/events.sh": 1})]
+        [Commit(0, EVERYTHING), Commit(24 * HOUR, {"galera_swarm/services/supervisor/events.py": 1})]
     )
     assert plan.modules[0].name == "galera_service/events"
 

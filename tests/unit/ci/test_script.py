@@ -40,7 +40,7 @@ def checkout(tmp_path: Path) -> Path:
     for directory in (".ci", "tests/ci"):
         shutil.copytree(ROOT / directory, tmp_path / directory)
     shutil.copy(ROOT / ".gitignore", tmp_path)
-    program(tmp_path / "galera_swarm/services/galera/events/events.sh", "")
+    program(tmp_path / "galera_swarm/services/supervisor/events.py", "")
     identity = ("-c", "user.name=t", "-c", "user.email=t@example.com", "-c", "commit.gpgSign=false")
     for words in (("init", "-q"), ("add", "galera_swarm"), (*identity, "commit", "-qm", "events")):
         subprocess.run(["git", *words], cwd=tmp_path, check=True)
@@ -183,7 +183,7 @@ def test_a_complete_run_repeats_only_what_has_not_passed_on_the_same_source(chec
     assert complete(checkout, "--status")[0] == 1
     (checkout / "test_new.py").unlink()
 
-    program(checkout / "galera_swarm/services/galera/events/events.sh", "changed")
+    program(checkout / "galera_swarm/services/supervisor/events.py", "changed")
     status, shown, calls = complete(checkout, "--status")
     assert (status, calls) == (1, [])
     assert f"{CHANGED}: not run" in shown

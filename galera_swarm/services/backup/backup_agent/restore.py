@@ -38,7 +38,7 @@ _SEQNO = 0
 _ASIDE_SECONDS = 86400
 #: The member's state files that describe the old data, and are moved aside with it.
 _NOTES = ("view", "lineage", "quiet", "ahead", "vote", "logs", "operator/discard", "operator/consent")
-#: The members' register of events (services/galera/events/register.sh) would enable them again.
+#: The members' register of events (services/supervisor/register.py) would enable them again.
 _NO_EVENTS = """UPDATE mysql.event SET status = 'DISABLED', created = created;
 DROP TABLE IF EXISTS mysql.galera_swarm_events;
 """

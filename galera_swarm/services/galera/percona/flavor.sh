@@ -15,6 +15,7 @@ readonly recovery_options=(--wsrep-recover --wsrep-cluster-address=gcomm:// --lo
 readonly setup_options=(--wsrep-provider=none --skip-networking --skip-log-bin --innodb-buffer-pool-dump-at-shutdown=OFF
     --event-scheduler=OFF --pxc-strict-mode=PERMISSIVE)
 readonly install_options=() # Only MariaDB needs any.
+readonly scheduler_default=ON # This is the server's default for event_scheduler.
 
 # Prints defaults that the user's files may override. Strict mode is set explicitly, or the bootstrapping
 # member would be the only one without it. Telemetry is disabled with loose_, since older servers do not know

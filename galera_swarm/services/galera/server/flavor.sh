@@ -12,6 +12,7 @@ readonly install_options=(--default-time-zone=SYSTEM --enforce-storage-engine= -
 # The extra port has its own connections: for the agents, and for our scripts when clients have used up theirs
 # (update_extra_port_login).
 readonly extra_port=3316
+readonly scheduler_default=OFF # This is the server's default for event_scheduler.
 
 # Prints defaults that the user's files may override. Other members run a DDL statement with the global
 # settings and all privileges, not those of the client's session. The options from
@@ -44,7 +45,7 @@ default_options() {
     # Keepalives free the sessions and locks of a dead client after 20 s; the kernel's default is over two
     # hours.
     printf '%s\n' tcp_keepalive_time=10 tcp_keepalive_interval=2 tcp_keepalive_probes=5
-    # Otherwise a session that first writes with wsrep_on=OFF, as that of events.sh does, puts checksums into
+    # Otherwise a session that first writes with wsrep_on=OFF, as the one for events does, puts checksums into
     # its later write sets. The other members cannot apply those, and vote this one out.
     [[ $(server_series) == - ]] || (($(server_series) < 1104)) || printf '%s\n' binlog_legacy_event_pos=ON
     performance_schema_options

@@ -14,8 +14,7 @@ readonly poll_sql="
     SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state', 'wsrep_ready',
         'wsrep_last_committed', 'wsrep_received', 'wsrep_replicated', 'wsrep_local_recv_queue', 'wsrep_flow_control_active',
         'wsrep_flow_control_requested', 'Threads_connected', 'wsrep_evs_evict_list');
-    SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_desync', 'wsrep_reject_queries', 'read_only', 'event_scheduler',
-        'max_connections')"
+    SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_desync', 'wsrep_reject_queries', 'read_only', 'max_connections')"
 
 # Galera logs "Restored state" instead of "Shifting" when a member resumes a state, as after a loss of quorum.
 state_changes() { grep -aoE '(Shifting|Restored state) [^ ]+ -> [^ ]+' "$log_file"; }
@@ -249,7 +248,6 @@ update_health_cache() {
     if ((refused_polls)) && [[ $health_when_refused != no ]]; then
         if ((refused_polls <= max_late_polls)) || is_last_resort; then new_health=spare; else new_health=no; fi
     fi
-    printf '%s\n' "${server_vars[event_scheduler]-}" >"$run_dir/scheduler_seen"
     # While the server is Joined after a transfer, its phase refuses clients. A cached "no" would still refuse
     # them once it is Synced. While it is Joined after a lock, it catches up and keeps its sessions.
     if [[ $new_reason == 'local state 3' ]]; then

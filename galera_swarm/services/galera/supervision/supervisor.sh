@@ -12,9 +12,24 @@ run_supervisor() {
         "$data_dir/$transfer_dir"
 }
 
+# The server starts with the event scheduler off, since its data may come from another member. This saves the
+# configured value for the supervisor (events.py), and prints the option that overrides it.
+scheduler_option() {
+    local server setting=$scheduler_default
+    if grep -rqsi event "$config_dir"; then
+        # Only then is it worth asking the server, which knows every spelling.
+        server=$(program mariadbd mysqld) || return 0
+        setting=$(as_mysql "$server" --defaults-file="$run_dir/my.cnf" --verbose --help 2>/dev/null |
+            awk '$1 == "event-scheduler" { print $2 }')
+    fi
+    rm -f "$run_dir"/{runs,switches,leaves}-events
+    note "$run_dir/scheduler" "${setting:-OFF}"
+    : >"$run_dir/scheduler-new"
+    [[ $setting != ON ]] || printf -- --event-scheduler=OFF
+}
+
 # Moves the events and the clients to other members. The supervisor's own timeouts add up to less than ours.
 drain() {
-    hand_over_events
     : >"$run_dir/drain-request"
     wait_until 60 has_drained
 }

@@ -36,8 +36,7 @@ def test_its_own_scripts_lie_in_the_place_of_mariadbs(stacks: Stacks) -> None:
     ours, mariadbs = scripts(stacks.deployed(PERCONA)), scripts(stacks.deployed())
     assert any("xtrabackup-v2" in line for line in ours.pop("flavor.sh"))
     assert any("wsrep_sst_auth" in line for line in mariadbs.pop("flavor.sh"))
-    for script in ("schedule.sh", "upgrade.sh"):
-        assert ours.pop(script) != mariadbs.pop(script)
+    assert ours.pop("upgrade.sh") != mariadbs.pop("upgrade.sh")
     assert ours == mariadbs
     assert {"entrypoint", "health", "decide.sh"} <= ours.keys()
 

@@ -13,7 +13,7 @@ from tests.unit.services.image import system_programs
 PARTS = (
     *("member", "view", "state", "vote", "exchange", "discovery", "flavor"),
     *("watch", "donor", "split", "server", "birth", "scripts", "evidence", "decide", "members", "poll"),
-    *("supervisor", "schedule", "register", "events", "upgrade", "tls", "stall", "activity", "voted_out"),
+    *("supervisor", "upgrade", "tls", "stall", "activity", "voted_out"),
     *("read_only", "schema_sync", "work", "donor_choice", "resources"),
 )
 
@@ -126,9 +126,7 @@ class Shell:
 
     def command(self, script: str) -> list[str]:
         of_flavor = self.flavor.removesuffix("flavor")
-        parts = [
-            f"{of_flavor}{part}" if part in ("flavor", "schedule", "upgrade") else part for part in PARTS
-        ]
+        parts = [f"{of_flavor}{part}" if part in ("flavor", "upgrade") else part for part in PARTS]
         known = functions(*(SERVICE / f"{part}.sh" for part in parts)).for_script(script)
         # In a file, since all functions together are more than one argument may hold.
         file = self.peers.root / f"functions-{zlib.crc32(known.encode())}.sh"

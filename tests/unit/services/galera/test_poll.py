@@ -134,26 +134,20 @@ def test_only_a_changed_poll_result_is_evaluated_again(shell: Shell) -> None:
 
 
 @pytest.mark.parametrize(
-    ("age_seconds", "word", "scheduler", "clients"),
+    ("age_seconds", "word", "clients"),
     [
-        (-60, "yes Synced", "OFF", []),
-        (-60, "yes Synced", "ON", ["mariadb"]),
-        (-60, "yes no answer over SQL", "OFF", ["mariadb-admin", "mariadb"]),
-        (4, "yes Synced", "OFF", ["mariadb-admin", "mariadb"]),
+        (-60, "yes Synced", []),
+        (-60, "yes no answer over SQL", ["mariadb-admin"]),
+        (4, "yes Synced", ["mariadb-admin"]),
     ],
 )
 def test_a_fresh_cached_result_saves_starting_a_client(
-    shell: Shell, age_seconds: int, word: str, scheduler: str, clients: list[str]
+    shell: Shell, age_seconds: int, word: str, clients: list[str]
 ) -> None:
     """A timestamp in the future stays fresh on a slow machine."""
-    for client in ("mariadb", "mariadb-admin"):
-        shell.peers.program(client, f'echo {client} >>"$run_dir/clients"')
+    shell.peers.program("mariadb-admin", 'echo mariadb-admin >>"$run_dir/clients"')
     (shell.run_dir / "serves").write_text(f"{time.time_ns() // 1000 - age_seconds * 10**6} {word}\n")
-    (shell.run_dir / "scheduler_seen").write_text(f"{scheduler}\n")
-    assert (
-        shell.run(': >"$run_dir/clients"; is_unresponsive; is_scheduler_on; cat "$run_dir/clients"').split()
-        == clients
-    )
+    assert shell.run(': >"$run_dir/clients"; is_unresponsive; cat "$run_dir/clients"').split() == clients
 
 
 def test_a_client_whose_server_hangs_is_killed(shell: Shell) -> None:

@@ -4,6 +4,7 @@ import os
 import signal
 import subprocess
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
@@ -33,14 +34,14 @@ def test_unread_notifications_do_not_pile_up(shell: Shell) -> None:
 @pytest.mark.parametrize(
     ("pid", "meanwhile", "output"),
     [
-        ("$$", 'rm "$run_dir/drain-request"', "events waits 0"),
-        ("$$", "((SECONDS += 40))", "events waits waits 1"),
-        ("", ":", "events 0"),
+        ("$$", 'rm "$run_dir/drain-request"', "waits 0"),
+        ("$$", "((SECONDS += 40))", "waits waits 1"),
+        ("", ":", "0"),
     ],
     ids=["it drains", "it hangs", "it is dead"],
 )
 def test_a_stop_waits_for_the_supervisors_drain(shell: Shell, pid: str, meanwhile: str, output: str) -> None:
-    fakes = f"hand_over_events() {{ echo events; }}; pause() {{ echo waits; {meanwhile}; }}"
+    fakes = f"pause() {{ echo waits; {meanwhile}; }}"
     script = f'{fakes}; printf "%10s\\n" {pid} >"$run_dir/job-run_supervisor"; drain; echo $?'
     assert shell.run(script).split() == output.split()
 
@@ -166,3 +167,35 @@ def test_a_new_server_does_not_wait_since_it_starts_read_only(
     (shell.run_dir / "was_primary").unlink()
     subprocess.run(notification("yes"), env=paused_by(shell, "exit 1"), check=True, timeout=20)
     assert server.poll() is None
+
+
+@pytest.mark.parametrize(
+    ("flavor", "file", "help_text", "option", "noted"),
+    [
+        ("flavor", "[mysqld]\nmax_connections=77\n", "never asked", "", "OFF"),
+        ("flavor", "[mysqld]\nevent-sched\n", "event-scheduler  ON", "--event-scheduler=OFF", "ON"),
+        ("flavor", "[mysqld]\nevent_scheduler=0\n", "event-scheduler  OFF", "", "OFF"),
+        (
+            "flavor",
+            "[mysqld]\nloose_event_scheduler=disabled\n",
+            "event-scheduler  DISABLED",
+            "",
+            "DISABLED",
+        ),
+        ("percona/flavor", "[mysqld]\n", "never asked", "--event-scheduler=OFF", "ON"),
+    ],
+)
+def test_a_server_begins_with_the_scheduler_off_where_it_would_be_on(
+    shell: Shell, tmp_path: Path, flavor: str, file: str, help_text: str, option: str, noted: str
+) -> None:
+    """The data may be a copy of the runner's, with everything enabled."""
+    shell.flavor = flavor
+    (tmp_path / "conf").mkdir()
+    (tmp_path / "conf" / "50-user.cnf").write_text(file)
+    shell.peers.program("mariadbd", f"echo '{help_text}'")
+    for flag in ("runs-events", "switches-events", "leaves-events"):  # of the previous server
+        (shell.run_dir / flag).touch()
+    assert shell.run("scheduler_option", config_dir=str(tmp_path / "conf")) == option
+    assert (shell.run_dir / "scheduler").read_text() == f"{noted}\n"
+    assert (shell.run_dir / "scheduler-new").exists()
+    assert not list(shell.run_dir.glob("*-events"))
