@@ -65,9 +65,15 @@ class Api:
     def delete(self, path: str) -> Answer:
         return self._request("DELETE", path, None)
 
+    def must_get(self, path: str, *, doing: str) -> Any:
+        """Return the content of a GET that must succeed. Raises ConsulError."""
+        return self._content_of(self.get(path), doing)
+
     def must_put(self, path: str, body: object, *, doing: str) -> Any:
         """Return the content of a PUT that must succeed. Raises ConsulError."""
-        answer = self.put(path, body)
+        return self._content_of(self.put(path, body), doing)
+
+    def _content_of(self, answer: Answer, doing: str) -> Any:
         if not answer.ok:
             message = f"{doing} was refused by Consul on {self.server}: {answer.summary()}"
             raise ConsulError(message)

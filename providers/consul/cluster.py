@@ -111,13 +111,13 @@ def _inspect(api: Api, props: Mapping[str, Any]) -> tuple[dict[str, Any], str]:
     healthy = {voter.name for voter in seen if voter.votes and voter.is_healthy}
     alive = {
         str(check["Node"])
-        for check in api.get("/v1/health/state/passing").content or ()
+        for check in api.must_get("/v1/health/state/passing", doing="listing the agents") or ()
         if check.get("CheckID") == "serfHealth"
     }
-    answering = {
-        str(instance["Service"]["ID"])
-        for instance in api.get(f"/v1/health/service/{props['service']}?passing=true").content or ()
-    }
+    instances = api.must_get(
+        f"/v1/health/service/{props['service']}?passing=true", doing="listing the members"
+    )
+    answering = {str(instance["Service"]["ID"]) for instance in instances or ()}
     problems = (
         ("no leader", () if leader else ("",)),
         ("not healthy voters", set(props["server_names"]) - healthy),

@@ -186,6 +186,18 @@ def test_what_is_missing_is_named(sites: FakeSites, trouble: dict[str, Any], wor
         WorkingConsulProvider().create(whole())
 
 
+@pytest.mark.parametrize("failing", ["/v1/health/state", "/v1/health/service"])
+def test_an_election_during_the_check_is_waited_for(sites: FakeSites, monkeypatch, failing: str) -> None:
+    sites.consul.instances = {"galera-1", "galera-2"}
+    answer, errors = sites.consul.answer, [(500, "No cluster leader")]
+
+    def once_without_leader(own: str, method: str, path: str, *rest: Any) -> tuple[int, Any]:
+        return errors.pop() if errors and path.startswith(failing) else answer(own, method, path, *rest)
+
+    monkeypatch.setattr(sites.consul, "answer", once_without_leader)
+    assert (WorkingConsulProvider().create(whole()).outs["leader"], errors) == ("db-1", [])
+
+
 def test_a_server_that_is_being_removed_may_be_unhealthy(sites: FakeSites) -> None:
     sites.consul.instances, sites.consul.unhealthy = {"galera-1", "galera-2"}, {"db-3"}
     outs = WorkingConsulProvider().create(whole(server_names=["db-1", "db-2"])).outs
