@@ -297,7 +297,7 @@ def _reader(plan: BalancerPlan) -> str:
     """Return the proxy for readers.
 
     A consistent hash moves only the clients of a member that leaves or returns. In a single-writer stack the
-    writer answers `/reader` with 404, or with 410 to have the readers from before its role cut. It gets the
+    writer answers `/reader` with 404, and soon with 410, which cuts those that it still has. It gets the
     readers only while no other member serves, and they then pass the writer section's rules too.
     """
     balance = "source\n    hash-type consistent" if plan.reader_balance == "source" else "leastconn"
@@ -307,7 +307,7 @@ def _reader(plan: BalancerPlan) -> str:
         rules = _AWAIT_READER
     if plan.is_single_writer:
         rules += "    use_backend writer if { nbsrv(reader) eq 0 }\n"
-    path, state = ("/reader", "\n    http-check send-state") if plan.is_single_writer else ("/", "")
+    path = "/reader" if plan.is_single_writer else "/"
     pace = f"inter 1s fastinter 300ms fall {3 if plan.wan or plan.tolerant else 2} rise 1"
     return f"""\
 listen reader
@@ -315,7 +315,7 @@ listen reader
     timeout client-fin 100ms
 {rules}    balance {balance}
     option httpchk
-    http-check send meth GET uri {path} ver HTTP/1.1 hdr Host load-balancer{header}{state}
+    http-check send meth GET uri {path} ver HTTP/1.1 hdr Host load-balancer{header}
     http-check disable-on-404
 {_members(plan, pace, _nearby_first(plan) if plan.wan else "")}
 """

@@ -13,6 +13,7 @@ local STATES = {
     UP = { "good", "takes clients" },
     NOLB = { "idle", "keeps the clients it has" },
     DRAIN = { "idle", "keeps the clients it has" },
+    OTHER = { "idle", "takes no clients" },
     MAINT = { "idle", "taken out by hand" },
     DOWN = { "bad", "down" },
 }
@@ -57,10 +58,12 @@ local function taken(backend)
         if address and address ~= "0.0.0.0" then
             local stats = server:get_stats()
             local word = tostring(stats.status):match("^%a+")
+            -- HAProxy also calls a member down that only has no part in this port.
+            if word == "DOWN" and (stats.check_code == 404 or stats.check_code == 410) then word = "OTHER" end
             -- A nearby member has two slots (nearby.lua), and its clients are in the one that is no backup.
             local is_unused_twin = word == "MAINT" and slot:find("^nearby")
             if not is_unused_twin and (not found[address] or stats.bck == 0) then
-                found[address] = { stats = stats, word = word, answers = word == "UP" or word == "NOLB" }
+                found[address] = { stats = stats, word = word, answers = word == "UP" or word == "NOLB" or word == "OTHER" }
             end
         end
     end

@@ -92,10 +92,5 @@ class Balancers:
         return frozenset(address for address, (time, _) in self._numbers.copy().items() if time >= since)
 
 
-def has_sessions(state: str) -> bool:
-    """Return whether a check's `state` shows sessions of its port on this member."""
-    return bool(re.search(r" scur=[1-9]", state))
-
-
 def _digest(text: str) -> str:
     return hashlib.sha256(text.encode()).hexdigest()

@@ -15,7 +15,10 @@ SERVING = (200, 203)
 
 
 def health_answer(path: str, member: Member, *, is_writer: bool, is_cut: bool) -> tuple[int, str]:
-    """Return the status and its reason. is_cut: a former writer's sessions have had their time to end."""
+    """Return the status and its reason.
+
+    is_cut: that port's sessions have had their time to end, on a former writer or, for readers, on a new one.
+    """
     for_writes = path == WRITER
     # A handover would close the session that holds the lock. So writes wait, as on a single server.
     is_stalled = member.stall_status != 200 and not (for_writes and is_writer and member.is_locked)
@@ -36,7 +39,7 @@ def health_answer(path: str, member: Member, *, is_writer: bool, is_cut: bool) -
     if for_writes and (not is_writer or member.has_lost_quorum):
         return 404, f"{member.reason}, but an older member takes the writes"
     if path == READER and is_writer:
-        return 404, f"{member.reason}, but it takes the writes"
+        return 410 if is_cut else 404, f"{member.reason}, but it takes the writes"
     if member.health is Health.SPARE:
         return 203, f"{member.reason}, but no other member serves"
     return 200, member.reason

@@ -47,7 +47,7 @@ class WriterRole:
         self._view = View()
         self._last_turn = self._read_only_due = self._unsought_after = clock()
         self._handover: Handover | None = None
-        self._claimed = clock()
+        self._opened = clock()
         self.stage = Stage.FOLLOWER
         if files.has(run_files.RESERVED):
             self._resume()
@@ -71,9 +71,14 @@ class WriterRole:
 
     @property
     def is_taking_over(self) -> bool:
-        """Return whether it is about to be the writer, or its readers still have time to leave."""
-        is_new = not self.is_writer or self._clock() - self._claimed <= rules.CUT_AFTER
-        return self.has_reserved and self._handover is None and is_new
+        """Return whether it has just begun to accept writes, and its readers still have time to leave."""
+        is_recent = self._clock() - self._opened <= rules.CUT_AFTER
+        return self.has_reserved and self._handover is None and is_recent
+
+    @property
+    def cuts_readers(self) -> bool:
+        """A session of the reader port could write here, unless the cluster is a standby."""
+        return self.is_writer and not self.is_taking_over and not self._files.has(run_files.WAS_STANDBY)
 
     @property
     def is_cut(self) -> bool:
@@ -152,13 +157,14 @@ class WriterRole:
         self._server.allow_local_reads()
         if self._policy.is_enforced and not is_standby and not self._open():
             return
-        self._handover, self._claimed = None, self._clock()
+        self._handover = None
         self._enter(Stage.WRITER)
         say("This member is now the writer")
 
     def _open(self) -> bool:
         is_open = not self._policy.is_enforced or self._server.accept_writes()
         if is_open:
+            self._opened = self._clock()
             self._server.close_read_only_sessions(self._balancers.host_patterns())
         return is_open
 

@@ -5,7 +5,7 @@ import re
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
-from galera_swarm.services.supervisor.balancers import Balancers, has_sessions
+from galera_swarm.services.supervisor.balancers import Balancers
 from galera_swarm.services.supervisor.health import ANY, READER, WRITER, health_answer
 from galera_swarm.services.supervisor.health_port import Request
 from galera_swarm.services.supervisor.role import WriterRole
@@ -54,13 +54,13 @@ class Routes:
         credential = request.headers.get("balancer")
         is_admitted = credential is None or await self._admit(request.address, credential)
         member, role = self.files.observe(), self.role
-        status, reason = health_answer(path, member, is_writer=role.is_writer, is_cut=role.is_cut)
-        state = request.headers.get("x-haproxy-server-state", "")
-        if path == READER and role.is_writer and not role.is_taking_over and has_sessions(state):
-            status, reason = 410, "takes the writes, so its readers could write"
+        is_cut = role.cuts_readers if path == READER else role.is_cut
+        status, reason = health_answer(path, member, is_writer=role.is_writer, is_cut=is_cut)
         if not is_admitted and status not in (410, 503):
             status, reason = 404, "does not accept client addresses from this load balancer"
-        self.balancers.record(request.address, path, status, state)
+        self.balancers.record(
+            request.address, path, status, request.headers.get("x-haproxy-server-state", "")
+        )
         return status, reason
 
     async def _admit(self, address: str, credential: str) -> bool:

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from galera_swarm.services.supervisor.member import View, parse_view
+from galera_swarm.services.supervisor.run_files import WAS_STANDBY
 from tests.unit.services.galera.views import FIRST, SECOND, THIRD
 from tests.unit.services.supervisor.fakes import BALANCER, FakeMember
 
@@ -160,16 +161,15 @@ def test_only_a_load_balancer_makes_a_session_read_only(tmp_path: Path, address,
 
 
 @pytest.mark.parametrize(
-    ("notes", "seconds", "sessions", "status"),
+    ("notes", "seconds", "status"),
     [
-        ({"writer": ""}, 6, 2, "410"),
-        ({"writer": ""}, 4, 2, "404"),
-        ({"writer": ""}, 6, 0, "404"),
-        ({}, 6, 2, "200"),
+        ({"writer": ""}, 6, "410"),
+        ({"writer": ""}, 4, "404"),
+        ({"writer": "", WAS_STANDBY: ""}, 6, "404"),
+        ({}, 6, "200"),
     ],
 )
-def test_the_readers_that_stay_on_a_new_writer_are_cut(tmp_path, notes, seconds, sessions, status) -> None:
+def test_the_readers_that_stay_on_a_new_writer_are_cut(tmp_path, notes, seconds, status) -> None:
     member = FakeMember(tmp_path, **notes)
     member.clock.now += seconds
-    state = {"x-haproxy-server-state": f"NOLB; name=reader/member1; weight=1/2; scur={sessions}/9; qcur=0"}
-    assert member.answer("/reader", state)[:3] == status
+    assert member.answer("/reader")[:3] == status
