@@ -168,7 +168,7 @@ def _tls_change_refusal(
     return (
         f"{changes} needs a rolling restart, and {', '.join(f'{run.member} {run.lacks}' for run in down)};"
         f" {UNTOUCHED}: bring its server back first (or list permanently lost members in database.absent),"
-        " and run `galera-swarm up` again"
+        " and run `galera-swarm up` again, or set the key to its running value"
     )
 
 

@@ -85,7 +85,8 @@ def collect(stack: DeployedStack) -> Report:
     if not isinstance(sections := config.result(), str):
         from galera_swarm.cli.status.upkeep import upkeep
 
-        now = dataclasses.replace(now, upkeep=(*now.upkeep, *upkeep(sections, now, date.today())))
+        concerns = upkeep(sections, now, date.today(), outputs)
+        now = dataclasses.replace(now, upkeep=(*now.upkeep, *concerns))
     return Report(stack=stack.name, outputs=outputs, now=now)
 
 

@@ -4,18 +4,20 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from typing import Any
 
+from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.client.server_clocks import common_offset
 from galera_swarm.cli.status.live import StackNow
-from galera_swarm.settings import release_series, running
+from galera_swarm.settings import default_tls, release_series, running
 from galera_swarm.settings.model import StackConfig
 from galera_swarm.settings.shape import read_shape
 from providers.swarm import docker_releases
 
 #: The key of the database image, of either flavor. Its version comes from the members, not from the tag.
 _DATABASE = "database.image"
+_PENDING_TLS = "the members do not require TLS of each other yet: run `galera-swarm up` once more"
 
 
-def upkeep(sections: Mapping[str, Any], now: StackNow, today: date) -> tuple[str, ...]:
+def upkeep(sections: Mapping[str, Any], now: StackNow, today: date, outputs: Outputs) -> tuple[str, ...]:
     """Return one sentence for each concern, with the setting to change. Empty when all is well.
 
     sections: the stack's configuration. In the sandbox, the age of the default images is not reported, since
@@ -30,7 +32,8 @@ def upkeep(sections: Mapping[str, Any], now: StackNow, today: date) -> tuple[str
     spared = [release_series.runs(image) for image in newest]
     releases = [found for _, found in ours if found not in spared]
     old = dict.fromkeys(_concerns(releases, now, today))
-    return (*old, *_docker(now, config), *common_offset(now.clocks), *([note] if note else []))
+    pending = _PENDING_TLS if default_tls.OUTPUT in outputs else ""
+    return (*old, *_docker(now, config), *common_offset(now.clocks), *filter(None, (note, pending)))
 
 
 def _docker(now: StackNow, config: StackConfig) -> Iterator[str]:

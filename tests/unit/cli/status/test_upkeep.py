@@ -33,7 +33,7 @@ def stack(*images: str, versions: tuple[str, ...] = ("11.8.9-MariaDB-ubu2404",) 
 
 def test_nothing_when_all_is_well() -> None:
     now = stack("mariadb:11.8", "haproxy:3.2", "quay.io/coreos/etcd:v3.7.4", "example/own:1")
-    assert upkeep(REAL, now, NOW) == ()
+    assert upkeep(REAL, now, NOW, {}) == ()
 
 
 @pytest.mark.parametrize(
@@ -50,7 +50,7 @@ def test_faulty_docker_releases_are_named(
     versions: tuple[str, ...], encrypted: bool, starts: list[str]
 ) -> None:
     nodes = tuple({"Hostname": f"db-{n}", "EngineVersion": version} for n, version in enumerate(versions))
-    texts = upkeep({**REAL, "network": {"encrypted": encrypted}}, replace(stack(), nodes=nodes), NOW)
+    texts = upkeep({**REAL, "network": {"encrypted": encrypted}}, replace(stack(), nodes=nodes), NOW, {})
     assert [text[: len(start)] for text, start in zip(texts, starts, strict=True)] == starts
 
 
@@ -75,7 +75,7 @@ def test_each_thing_to_do_is_one_sentence(now: StackNow, words: str) -> None:
         "database": {"image": "ours", "flavor": "mariadb"},
         "consul": {"enabled": True, "image": "ours"},
     }
-    (text,) = upkeep({**REAL, **chosen}, now, NOW)
+    (text,) = upkeep({**REAL, **chosen}, now, NOW, {})
     assert words in text
 
 
@@ -84,7 +84,7 @@ def test_an_old_stack_gets_one_note_about_the_release_series_of_new_ones(
     database: dict[str, Any], expected: int
 ) -> None:
     now = stack("mariadb:10.11", "hashicorp/consul:2.1", versions=("10.11.19-MariaDB",) * 3)
-    texts = upkeep({**SANDBOX, "database": database}, now, NOW)
+    texts = upkeep({**SANDBOX, "database": database}, now, NOW, {})
     assert len(texts) == expected
     assert all("new stacks get mariadb:11.8; set database.image: " in text for text in texts)
 
@@ -95,7 +95,7 @@ def test_the_sandbox_is_warned_only_about_releases_older_than_its_newest() -> No
         "wordpress": {"enabled": True, "image": "ours"},
         "database": {"image": "ours", "flavor": "mariadb"},
     }
-    site, members = upkeep({**SANDBOX, **chosen}, now, NOW)
+    site, members = upkeep({**SANDBOX, **chosen}, now, NOW, {})
     assert site.startswith("wordpress.image: WordPress 6.1 reached end-of-life")
     assert members.startswith("database.image: MariaDB 10.11.6 is vulnerable")
 
@@ -111,4 +111,9 @@ def test_what_somebody_else_runs_on_the_swarm_is_theirs() -> None:
     ]
     ours = stack("mariadb:11.8", "haproxy:3.2")
     now = replace(ours, services=(*ours.services, *theirs))
-    assert upkeep({**REAL, "loadBalancer": {"enabled": True}}, now, NOW) == ()
+    assert upkeep({**REAL, "loadBalancer": {"enabled": True}}, now, NOW, {}) == ()
+
+
+def test_replication_that_is_half_way_to_tls_is_reported() -> None:
+    (text,) = upkeep(SANDBOX, stack(), NOW, {"pendingTls": "required"})
+    assert "do not require TLS" in text
