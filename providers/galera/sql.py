@@ -119,7 +119,7 @@ def current_port(server: Session, port: int) -> int:
 
 
 def is_read_only(connection: SqlConnection) -> bool:
-    """Return whether the whole cluster is read-only (services/galera/server/read_only.sh)."""
+    """Return whether the whole cluster is read-only (services/supervisor/standby.py)."""
     return bool(rows(connection, "SHOW TABLES FROM mysql LIKE 'galera_swarm_read_only'"))
 
 

@@ -274,7 +274,7 @@ MODULES = (
     Module("galera_service/partial_restore", 5, 23, _PARTIAL),
     Module("galera_service/percona", 1, 1, _members("percona/")),
     Module("galera_service/recovery", 7, 11, _RECOVERY),
-    Module("galera_service/replication", 8, 19, f"{_REPLICATION} {_members('server/read_only')}"),
+    Module("galera_service/replication", 8, 19, f"{_REPLICATION} {_supervisor('standby', 'demotion')}"),
     Module("galera_service/replication_mysql", 7, 20, _REPLICATION),
     Module("galera_service/replication_exact", 4, 20, _REPLICATION),
     Module("galera_service/replication_managed", 3, 19, _MANAGED),
@@ -343,9 +343,11 @@ MODULES = (
         "galera_service/single_writer",
         5,
         10,
-        f"{_supervisor('role', 'rules', 'server')} {_members('peers/notify', 'server/read_only')}",
+        f"{_supervisor('role', 'rules', 'server')} {_members('peers/notify')}",
     ),
-    Module("galera_service/read_only", 3, 36, f"{_members('server/read_only')} providers/galera/sql.py"),
+    Module(
+        "galera_service/read_only", 3, 36, f"{_supervisor('standby', 'demotion')} providers/galera/sql.py"
+    ),
     Module("galera_service/changed_host", 1, 42, "providers/galera/definers.py"),
     Module("galera_service/login_audit", 1, 36, "services/agent_common/login.py"),
     Module(

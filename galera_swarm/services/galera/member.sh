@@ -17,7 +17,8 @@
 : "${config_dir:=/etc/mysql}"
 : "${program_dir:=/opt/galera-swarm}"
 readonly exchange_port=4569 peers_dir=$keep_dir/peers
-# read_only.sh describes these two files.
+# The first exists while the whole cluster is read-only, and the second until this member is opened again
+# (services/supervisor/standby_rules.py).
 readonly read_only_table=$data_dir/mysql/galera_swarm_read_only.frm read_only_file=$run_dir/read-only
 readonly crowded_file=$run_dir/crowded.cnf # poll.sh describes this file.
 # This file holds the count of consecutive failed SSTs and the time of the last (donor.sh).

@@ -35,6 +35,7 @@ from galera_swarm.services.supervisor.routes import Routes
 from galera_swarm.services.supervisor.rules import Policy, Question
 from galera_swarm.services.supervisor.run_files import RunFiles, first_line
 from galera_swarm.services.supervisor.server import Server
+from galera_swarm.services.supervisor.standby import Standby
 from galera_swarm.services.supervisor.trust import ProxyTrust
 from galera_swarm.services.supervisor.work import WorkReport
 from galera_swarm.services.supervisor.work_rules import SAMPLE_SECONDS
@@ -56,7 +57,7 @@ async def supervise(
     environment = os.environ
     files = RunFiles(environment["GALERA_MEMBER"], run_dir, data_dir)
     logins = sql.logins(*(first_line(secrets_dir / f"galera_{of}_password") for of in ("root", "monitor")))
-    keeps_sync_wait = user_options.exists() and bool(_SETS_SYNC_WAIT.search(user_options.read_bytes()))
+    options = user_options.read_bytes() if user_options.exists() else b""
     _become_mysql()
 
     policy = Policy(
@@ -69,7 +70,7 @@ async def supervise(
         connect(seconds=5),
         files.running_server,
         lambda condition: closers.submit(drains.close, condition),
-        keeps_sync_wait=keeps_sync_wait,
+        keeps_sync_wait=bool(_SETS_SYNC_WAIT.search(options)),
     )
     role = WriterRole(policy, files, server, balancers, time.monotonic)
     drains: Drains = Drains(files=files, role=role, balancers=balancers, connect=partial(connect, seconds=18))
@@ -95,12 +96,22 @@ async def supervise(
     register = Register(sql.Session(str(socket), logins[:-1], seconds=20))
     events = Events(files, register, time.monotonic, has_single_writer=policy.is_enforced)
     _repeat("coordinate the events", events.turn, 1)
+    _follow_standby(files, role, socket, logins, options)
     _rotate_slow_log(files, connect(seconds=4))
     headers = {"Member": files.name, "Segment": environment.get("GALERA_SEGMENT", "")}
     async with await health_port.listen(
         routes.answer, {name: text for name, text in headers.items() if text}
     ):
         await _keep_role(role, files)
+
+
+def _follow_standby(
+    files: RunFiles, role: WriterRole, socket: Path, logins: list[sql.Login], options: bytes
+) -> None:
+    """Without a binary log, a cluster is neither a replica nor a source, but it may have been one."""
+    root, mysql = sql.Session(str(socket), logins[:1], 30), sql.Session(str(socket), logins[-1:], 5)
+    standby = Standby(files, role, time.monotonic, root=root, mysql=mysql)
+    _repeat("follow the cluster's read-only state", standby.turn, 0.2 if b"wsrep_gtid_mode" in options else 2)
 
 
 def _rotate_slow_log(files: RunFiles, session: sql.Session) -> None:

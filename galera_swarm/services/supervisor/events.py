@@ -64,10 +64,10 @@ class Events:
         reading = self._register.read()
         if reading is None:
             return self._create_register()
-        # A standby stops its scheduler itself (server/read_only.sh), so its table is looked for afterwards.
+        # A standby stops its scheduler itself (standby.py), so its table is looked for afterwards.
         own = Own(
             last_set=self._last_set(),
-            is_standby=files.has_read_only_table(),
+            is_standby=files.read_only_table() is not None,
             has_new_setting=self._has_new_setting(),
             is_leaving=files.has(LEAVES_EVENTS),
         )

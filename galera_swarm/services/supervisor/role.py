@@ -1,5 +1,6 @@
 """Takes the writer role and gives it up, as `rules.py` decides."""
 
+import threading
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
@@ -31,6 +32,7 @@ class WriterRole:
     """One member's part in choosing the writer. Each turn is `questions`, then `act` with their answers.
 
     No step waits for clients, so a member that recovers during its handover is the writer again at once.
+    The thread of `standby.py` switches read_only through it too, between the turns.
     """
 
     def __init__(
@@ -48,6 +50,7 @@ class WriterRole:
         self._last_turn = self._read_only_due = self._unsought_after = clock()
         self._handover: Handover | None = None
         self._opened = clock()
+        self._turn = threading.Lock()
         self.stage = Stage.FOLLOWER
         if files.has(run_files.RESERVED):
             self._resume()
@@ -78,7 +81,7 @@ class WriterRole:
     @property
     def cuts_readers(self) -> bool:
         """A session of the reader port could write here, unless the cluster is a standby."""
-        return self.is_writer and not self.is_taking_over and not self._files.has(run_files.WAS_STANDBY)
+        return self.is_writer and not self.is_taking_over and not self._files.has(run_files.READ_ONLY)
 
     @property
     def is_cut(self) -> bool:
@@ -97,18 +100,40 @@ class WriterRole:
 
     def act(self, member: Member, statuses: Mapping[Question, int] | None) -> float:
         """Take one step, and return the seconds until the next turn."""
-        self._remember(member.view, statuses or {})
-        if member.has_lost_quorum:
-            self._fence()
-        step = (
-            Step.YIELD
-            if statuses is None
-            else rules.choose_step(self.stage, member, self._answers, self._policy)
-        )
-        pause = self._take(step, member)
-        if member.phase == "primary":
-            self._follow_read_only()
-        return pause
+        with self._turn:
+            self._remember(member.view, statuses or {})
+            if member.has_lost_quorum:
+                self._fence()
+            step = (
+                Step.YIELD
+                if statuses is None
+                else rules.choose_step(self.stage, member, self._answers, self._policy)
+            )
+            pause = self._take(step, member)
+            if member.phase == "primary":
+                self._stay_read_only()
+            return pause
+
+    def enter_standby(self) -> bool:
+        """Return True once the server is read-only, and has closed its clients' sessions."""
+        with self._turn:
+            return self._server.close_to_clients()
+
+    def open_if_all_write(self) -> bool:
+        """Such a member need not wait for the rest of a standby's end. Return False if that fails."""
+        with self._turn:
+            return self._policy.is_enforced or self._server.accept_writes()
+
+    def leave_standby(self) -> bool:
+        """Open the member if it may take writes. A later writer opens itself, since the mark is gone."""
+        with self._turn:
+            member = self._files.observe()
+            if member.phase != "primary" or member.has_lost_quorum:  # The stage may be outdated.
+                return False
+            if (self.is_writer or not self._policy.is_enforced) and not self._open():
+                return False
+            self._files.flag(run_files.READ_ONLY, is_set=False)
+            return True
 
     def _remember(self, view: View, statuses: Mapping[Question, int]) -> None:
         now, previous = self._clock(), self._answers if view == self._view else {}
@@ -152,8 +177,10 @@ class WriterRole:
         current = self._files.observe()
         if current.view != member.view or current.phase != "primary" or current.has_lost_quorum:
             return
-        is_standby = self._files.is_standby()
-        self._files.flag(run_files.WAS_STANDBY, is_set=is_standby)
+        is_standby = self._files.has(run_files.READ_ONLY)
+        if not is_standby and self._files.read_only_table() is not None:
+            is_standby = True
+            self._files.flag(run_files.READ_ONLY, is_set=True)  # The table may end before standby.py sees it.
         self._server.allow_local_reads()
         if self._policy.is_enforced and not is_standby and not self._open():
             return
@@ -162,22 +189,15 @@ class WriterRole:
         say("This member is now the writer")
 
     def _open(self) -> bool:
-        is_open = not self._policy.is_enforced or self._server.accept_writes()
+        is_open = self._server.accept_writes()
         if is_open:
             self._opened = self._clock()
             self._server.close_read_only_sessions(self._balancers.host_patterns())
         return is_open
 
-    def _follow_read_only(self) -> None:
-        """Open the writer when the cluster stops being a standby, and keep the other members read-only.
-
-        An operator's `read_only` on the writer stays, as on a single server.
-        """
-        if self.is_writer or not self._policy.is_enforced:
-            is_standby = self._files.is_standby()
-            if is_standby != self._files.has(run_files.WAS_STANDBY) and (is_standby or self._open()):
-                self._files.flag(run_files.WAS_STANDBY, is_set=is_standby)
-        elif not self.has_reserved and self._clock() >= self._read_only_due:
+    def _stay_read_only(self) -> None:
+        """An operator's `read_only` on the writer stays, as on a single server."""
+        if self._policy.is_enforced and not self.has_reserved and self._clock() >= self._read_only_due:
             self._server.stay_read_only()
             self._read_only_due = self._clock() + _READ_ONLY_SECONDS
 

@@ -12,6 +12,7 @@ from galera_swarm.services.supervisor.member import (
     parse_view,
     refine_phase,
 )
+from galera_swarm.services.supervisor.standby_rules import Mark
 
 #: These exist while the member is the writer, and from its reservation until its handover has ended.
 WRITER, RESERVED = "writer", "reserved"
@@ -19,8 +20,8 @@ WRITER, RESERVED = "writer", "reserved"
 LOST_QUORUM = "lost-quorum"
 #: `drain` creates this before the server stops, and waits for its removal.
 STOP_REQUEST = "drain-request"
-#: This exists until the member has been opened after a time as a standby.
-WAS_STANDBY = "was-standby"
+#: This exists from when the cluster is a standby until the member has been opened again, and holds a `Mark`.
+READ_ONLY = "read-only"
 #: This exists while the member waits for its repair.
 DIFFERS = "differs"
 #: These exist while this member's event scheduler is on, while the supervisor switches it, and once the
@@ -88,14 +89,17 @@ class RunFiles:
         """Return the members of the view, oldest first."""
         return [name for name, _ in members_by_age(self.read("view_now").partition(" ")[2])]
 
-    def observe(self) -> Member:
+    def phase(self) -> str:
         was_primary = self.has("was_primary")
-        phase = refine_phase(self.read("phase") or "recovering", self.read("status"), was_primary=was_primary)
+        return refine_phase(self.read("phase") or "recovering", self.read("status"), was_primary=was_primary)
+
+    def observe(self) -> Member:
+        phase = self.phase()
         health, reason = self._last_poll()
         stall_status, _, stall_cause = self.read("stalled").partition(" ")
         return Member(
             phase=phase,
-            has_quorum=phase == "primary" or (phase == "joining" and was_primary),
+            has_quorum=phase == "primary" or (phase == "joining" and self.has("was_primary")),
             has_lost_quorum=self.has(LOST_QUORUM),
             view=parse_view(self.read("view_now").partition(" ")[2], self.name),
             health=health,
@@ -121,10 +125,15 @@ class RunFiles:
         pid = self.read("server_pid")
         return f"{self.read('epoch')}/{pid}" if pid and os.access(f"/proc/{pid}", os.F_OK) else ""
 
-    def is_standby(self) -> bool:
-        """Return whether the whole cluster is read-only (server/read_only.sh). This reads the volume."""
-        return self.has("read-only") or self.has_read_only_table()
+    def mark(self) -> Mark | None:
+        return Mark(self.read(READ_ONLY)) if self.has(READ_ONLY) else None
 
-    def has_read_only_table(self) -> bool:
-        """The table ends a moment before the member opens. This reads the volume."""
-        return (self.data_dir / "mysql/galera_swarm_read_only.frm").exists()
+    def set_mark(self, mark: Mark) -> None:
+        self._write(READ_ONLY, mark)
+
+    def read_only_table(self) -> int | None:
+        """Return when the table of a standby was created, if it exists. This reads the volume."""
+        try:
+            return (self.data_dir / "mysql/galera_swarm_read_only.frm").stat().st_mtime_ns
+        except FileNotFoundError:
+            return None

@@ -26,6 +26,11 @@ _MAY_WRITE = (
     f"id <> CONNECTION_ID() AND NOT {REPLICAS}"
     " AND user NOT IN ('system user', 'event_scheduler', 'galera_swarm_monitor', 'mysql')"
 )
+#: The sessions of clients, agents and running events.
+_SERVED = (
+    f"id <> CONNECTION_ID() AND user <> 'system user' AND NOT {REPLICAS}"
+    " AND (host LIKE '%:%' OR command = 'Connect')"
+)
 #: InnoDB's list can be 0.1 s old, so the statement's text counts too.
 _COMMITTING = (
     f"{APPLICATIONS} AND command NOT IN ('Sleep', 'Killed') AND (info LIKE 'COMMIT%' OR id IN"
@@ -139,6 +144,24 @@ class Server:
         """Under Galera, read_only does not wait for a COMMIT, which the next writer could then miss."""
         sessions.kill(self._session, sessions.find(self._session, f"{_COMMITTING} AND time >= {CUT_AFTER}"))
         return bool(sessions.find(self._session, _COMMITTING))
+
+    def close_to_clients(self) -> bool:
+        """Return True once read_only is on, and every session from before that has been killed.
+
+        The first kill frees the locks for which read_only waits, and the second gets the clients that have
+        returned meanwhile. A session that runs DDL or commits may not be killed yet.
+        """
+        self._kill(_SERVED)
+        if not self._set_read_only("ON"):
+            return False
+        listing = "SELECT id FROM information_schema.processlist WHERE"
+        try:
+            ids = ", ".join(str(row[0]) for row in self._session.rows(f"{listing} {_SERVED}"))
+            remaining = f"id IN ({ids or 'NULL'}) AND command <> 'Killed'"
+            self._kill(remaining)
+            return not self._session.rows(f"{listing} {remaining}")
+        except SqlError:
+            return False
 
     def stay_read_only(self) -> None:
         """Undo a manual change. That also opens the session before this member may need it."""

@@ -14,18 +14,22 @@ from galera_swarm.services.replication.replication_agent.fence import lower_fenc
 from galera_swarm.services.replication.replication_agent.server import Login
 from galera_swarm.services.replication.replication_agent.stored import Fence
 from galera_swarm.settings import binary_log
+from galera_swarm.settings.writers import WRITERS_VARIABLE
 from providers.galera import DatabaseUserProvider
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.fake_ssh import FakeServer, fake_stack
-from tests.e2e.galera_service.members import Members, eventually
+from tests.e2e.galera_service.members import RUN_DIR, Members, cut_off, eventually
 from tests.e2e.galera_service.script_versions import released, shipped
+from tests.e2e.galera_service.stalls import health
+from tests.e2e.releases import OLDEST_TO_UPDATE
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 IMAGE = "mariadb:11.8"
 FENCE: Fence = {"token": "0123abcd", "before": {}}
 ROLES = "SELECT COUNT(*) FROM mysql.user WHERE is_role = 'Y' AND User <> 'PUBLIC'"
+SUPERVISOR = f"$(cat {RUN_DIR}/job-run_supervisor)"
 MARKED = "SELECT GROUP_CONCAT(User ORDER BY User) FROM mysql.db WHERE Db = 'galera-swarm-demoted'"
 
 
@@ -141,6 +145,70 @@ def test_a_cluster_becomes_read_only_without_a_role(pair: Members) -> None:
     raise_fence(FENCE, login(pair, "standby"), 120)
     assert_only_agents_write(pair)
     assert_opens(pair)
+
+
+def test_a_standby_is_updated_from_0_7_0(pair: Members) -> None:
+    pair.stop(2)
+    pair.scripts[2] = released(OLDEST_TO_UPDATE, pair.scratch / "previous")
+    pair.start(2)
+    pair.synced(1, 2)
+    raise_fence(FENCE, login(pair, "standby"), 120)
+    assert_only_agents_write(pair)
+    assert_opens(pair)
+    raise_fence(FENCE, login(pair, "standby"), 120)
+    pair.stop(2)
+    pair.scripts[2] = shipped(pair.scratch / "updated")
+    pair.start(2)
+    pair.synced(1, 2)
+    await_answer(pair, "SELECT CONCAT(@@read_only) IN ('0', 'OFF')", "0")
+    assert_opens(pair)
+
+
+def test_a_standby_stops_its_replica_without_quorum(pair: Members) -> None:
+    def is_replicating() -> bool:
+        return pair.sql(1, "SHOW SLAVE STATUS")[0][11] == "Yes"
+
+    raise_fence(FENCE, login(pair, "standby"), 120)
+    pair.root_client(1, "CHANGE MASTER TO master_host = '127.0.0.1', master_port = 1; START SLAVE")
+    assert is_replicating()
+    run = pair.inside(1, f"cat {RUN_DIR}/epoch")
+    pair.restart_on_failure(1, 2)
+    with cut_off(pair.name(2)):
+        eventually("the replica stops", lambda: not is_replicating())
+        assert pair.inside(1, f"cat {RUN_DIR}/epoch") == run
+    pair.synced(1, 2)
+    pair.root_client(1, "RESET SLAVE ALL")
+    assert_opens(pair)
+
+
+def test_new_supervisors_close_and_open_a_single_writer(pair: Members) -> None:
+    def signal(name: str) -> None:
+        for n in (1, 2):
+            pair.inside(n, f"kill -{name} {SUPERVISOR}")
+
+    def writable() -> list[int]:
+        query = "SELECT CONCAT(@@read_only) IN ('0', 'OFF')"
+        return [n for n in (1, 2) if pair.root_client(n, query, check=False) == "1"]
+
+    for n in (2, 1):
+        pair.stop(n)
+    pair.settings = [*pair.settings, f"{WRITERS_VARIABLE}=one"]
+    pair.start(1, 2)
+    pair.synced(1, 2)
+    eventually("the writer", lambda: writable() == [1])
+    with Login(hosts=[pair.address(2)], user="standby", password=pair.password).connect(60) as privileged:
+        raise_fence(FENCE, login(pair, "standby"), 120)
+        with pytest.raises(SqlError, check=lambda error: error.is_disconnect):
+            privileged.rows("INSERT INTO shop.orders VALUES ()")
+    signal("KILL")
+    assert_only_agents_write(pair)
+    eventually("new supervisors", lambda: all(health(pair.address(n)) == 200 for n in (1, 2)))
+    assert writable() == []
+    signal("STOP")
+    lower_fence(FENCE, login(pair, "standby"))
+    signal("KILL")
+    assert_opens(pair)
+    assert writable() == [1]
 
 
 def test_the_role_that_a_cutover_has_left_is_dropped_even_without_a_binary_log(pair: Members) -> None:

@@ -108,7 +108,7 @@ server_id_option() {
 #
 # MariaDB replicates some statements before it sees that they write, such as CREATE PROCEDURE and SET
 # PASSWORD. So those sessions, and all on a read-only member, get the method RSU, which wsrep_mode refuses
-# first. That is such a member's global value too (osu_method_statement), so a replica's SQL thread needs its
+# first. That is such a member's global value too (osu_method.sql), so a replica's SQL thread needs its
 # own.
 #
 # The last statements make our accounts need TLS exactly while this member has our certificate. Each member
@@ -128,7 +128,7 @@ init_file_option() {
 		    'AND FIND_IN_SET(''DISALLOW_LOCAL_GTID'', @@wsrep_mode), ''RSU'', @@wsrep_OSU_method)'),
 		    IF(LENGTH(@@init_connect), @@init_connect, NULL));
 		SET GLOBAL init_slave = CONCAT_WS('; ', 'SET wsrep_OSU_method = TOI', IF(LENGTH(@@init_slave), @@init_slave, NULL));
-		$(osu_method_statement);
+		$(cat "$program_dir/galera_swarm/services/supervisor/osu_method.sql");
 		SET @tls = IF(@@ssl_cert LIKE '/dev/shm/galera-swarm/%', 'SSL', IF(LENGTH(@@ssl_cert), NULL, 'NONE'));
 		SET @alter = (SELECT CONCAT('ALTER USER ', GROUP_CONCAT(QUOTE(User), '@', QUOTE(Host)), ' REQUIRE ', @tls)
 		    FROM mysql.global_priv WHERE User IN ('root', 'galera_swarm_agent', 'swarm_monitoring') AND Host <> 'localhost'
@@ -208,7 +208,7 @@ time_zone_statements() {
 # such as a role that root has created in an init script.
 account_statements() {
     local root monitor table ours="User IN ('', 'root', 'mysql') OR User LIKE 'galera\\_swarm%'"
-    ours="($ours) AND User <> 'galera_swarm_writer'" # read_only.sh replaces this role of earlier releases.
+    ours="($ours) AND User <> 'galera_swarm_writer'" # The supervisor replaces this role of old releases.
     root=$(sql_text "$secrets_dir/galera_root_password")
     monitor=$(sql_text "$secrets_dir/galera_monitor_password")
     for table in global_priv db tables_priv columns_priv procs_priv proxies_priv; do

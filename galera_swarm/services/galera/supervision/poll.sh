@@ -39,9 +39,9 @@ may_lag() {
 
 # Evaluates the caller's array server_vars, and prints the reason for the result. It returns 0 if the member
 # can serve, 1 if it cannot, 2 if the server does not answer at all, and 3 if it can serve as a last resort.
-# In a read-only cluster, read_only.sh sets read_only and keeps read_only_file, and the members go on serving
-# reads. Without that file, somebody has set read_only on this member alone, unless the cluster has a single
-# writer.
+# In a read-only cluster, the supervisor sets read_only and keeps read_only_file, and the members go on serving
+# reads. Without that file before or after the poll, somebody has set read_only on this member alone, unless
+# the cluster has a single writer.
 evaluate_poll() {
     if ((!${#server_vars[@]})); then
         printf 'no answer over SQL' && return 2
@@ -54,7 +54,7 @@ evaluate_poll() {
         printf 'not ready'
     elif [[ ${server_vars[wsrep_reject_queries]-NONE} != NONE ]]; then
         printf 'rejects queries by hand'
-    elif [[ ${server_vars[read_only]-OFF} != OFF && ! -e $read_only_file ]] && ! has_single_writer; then
+    elif [[ ${server_vars[read_only]-OFF} != OFF && -z ${was_standby-} && ! -e $read_only_file ]] && ! has_single_writer; then
         printf 'read only'
     elif [[ ${server_vars[wsrep_desync]-} == ON ]]; then
         printf 'desynced by hand' && return 3
@@ -203,6 +203,7 @@ query_poll_session() {
 #   server_vars              the server's status and variables by name, or the client's error as a key
 #   health, reason           the previous result, and its reason
 #   new_health, new_reason   the new result, and its reason
+#   was_standby              not empty if read_only_file existed before the poll
 # On no, the load balancers close all sessions, so the doubtful cases get milder results:
 # - A late poll may only mean overload, so the previous result can stay for a while (evaluate_late_poll).
 # - A member that was desynced by hand may lag. It is spare only if no other member serves, so that desyncing all
@@ -211,8 +212,9 @@ query_poll_session() {
 # - A refused login may affect only our accounts. A member that was serving is spare for max_late_polls polls, and
 #   after that only as a last resort.
 update_health_cache() {
-    local new_reason health=no reason new_health=no verdict=0
+    local new_reason health=no reason new_health=no verdict=0 was_standby=""
     local -A server_vars=()
+    [[ ! -e $read_only_file ]] || was_standby=yes
     poll_server
     if ((${#server_vars[@]})); then late_polls=0; else late_polls=$((${late_polls-0} + 1)); fi
     correct_cluster_status

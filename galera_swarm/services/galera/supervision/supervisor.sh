@@ -28,6 +28,18 @@ scheduler_option() {
     [[ $setting != ON ]] || printf -- --event-scheduler=OFF
 }
 
+# Prints the option with which the server starts read-only, if it must. A joiner gets the table only with its
+# IST or SST, so it relies on its peers' answers. Only the supervisor switches it off (standby.py, role.py).
+read_only_option() {
+    rm -f "$read_only_file"
+    if [[ -e $read_only_table ]] || grep -qs ' read_only=yes' "$run_dir/answers"; then
+        note "$read_only_file" starting
+    elif ! has_single_writer; then
+        return 0
+    fi
+    printf -- --read-only=ON
+}
+
 # Moves the events and the clients to other members. The supervisor's own timeouts add up to less than ours.
 drain() {
     : >"$run_dir/drain-request"

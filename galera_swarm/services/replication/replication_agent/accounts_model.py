@@ -14,7 +14,7 @@ from galera_swarm.services.agent_common.quoting import identifier
 from .grants import ALL, GLOBAL, GRANT_OPTION, Grant, Name, Target
 
 READ_ONLY_ADMIN = Grant(GLOBAL, "READ_ONLY ADMIN")
-#: Stands for that privilege while a cluster is read-only (services/galera/server/read_only.sh).
+#: Stands for that privilege while a cluster is read-only (services/supervisor/demotion.py).
 DEMOTED = Grant(Target("galera-swarm-demoted"), "SHOW VIEW")
 LIMITS = {
     "max_questions": "MAX_QUERIES_PER_HOUR",

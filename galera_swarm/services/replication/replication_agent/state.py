@@ -16,7 +16,7 @@ from .server import Server
 from .stored import Stored, decode
 
 STATE = "mysql.galera_swarm_replication"
-#: While it exists, all members are read-only (services/galera/server/read_only.sh).
+#: While it exists, all members are read-only (services/supervisor/standby.py).
 READ_ONLY = "mysql.galera_swarm_read_only"
 #: Each write to it marks a position of a MySQL source in every member's binary log (mysql_position.py).
 CHECKPOINT = "mysql.galera_swarm_checkpoint"

@@ -14,7 +14,7 @@ PARTS = (
     *("member", "view", "state", "vote", "exchange", "discovery", "flavor"),
     *("watch", "donor", "split", "server", "birth", "scripts", "evidence", "decide", "members", "poll"),
     *("supervisor", "upgrade", "tls", "stall", "activity", "voted_out"),
-    *("read_only", "schema_sync", "work", "donor_choice", "resources"),
+    *("schema_sync", "work", "donor_choice", "resources"),
 )
 
 #: Written for /bin/sh, which starts in half the time.

@@ -50,6 +50,13 @@ def test_a_read_only_member_serves_in_a_standby_or_beside_a_single_writer(
     assert shell.run(_POLL, GALERA_WRITERS=writers) == result
 
 
+@pytest.mark.parametrize(("before", "meanwhile"), [("touch", "rm"), (":", "touch")])
+def test_a_member_serves_while_a_standby_ends_or_begins(shell: Shell, before: str, meanwhile: str) -> None:
+    values = "[wsrep_cluster_status]=Primary [wsrep_ready]=ON [wsrep_local_state]=4 [read_only]=ON"
+    fake = f'poll_server() {{ server_vars=({values}); {meanwhile} "$read_only_file"; }}'
+    assert shell.run(f'{fake}; {before} "$read_only_file"; {_POLL}') == "yes Synced"
+
+
 def test_only_a_changed_result_wakes_the_supervisor(shell: Shell) -> None:
     synced = "[wsrep_cluster_status]=Primary [wsrep_ready]=ON [wsrep_local_state]=4"
     polls = (synced, synced, f"{synced} [read_only]=ON")

@@ -64,18 +64,6 @@ def test_a_server_starts_read_only_in_a_standby_or_with_a_single_writer(
     assert (shell.run_dir / "read-only").exists() == is_standby
 
 
-@pytest.mark.parametrize(("writers", "switches"), [("all", 1), ("one", 0)])
-def test_only_the_supervisor_opens_a_single_writer_after_a_standby(
-    shell: Shell, writers: str, switches: int
-) -> None:
-    (shell.run_dir / "read-only").write_text("on\n")
-    fakes = "as_local_root() { cat; }; pause() { :; }; wake_supervisor() { echo wakes; }"
-    output = shell.run(f"{fakes}; accept_writes", GALERA_WRITERS=writers)
-    assert f"IF {switches} THEN SET GLOBAL read_only = OFF" in output
-    assert output.endswith("wakes")
-    assert not (shell.run_dir / "read-only").exists()
-
-
 @pytest.mark.parametrize(("writers", "is_consecutive"), [("all", False), ("one", True)])
 def test_a_single_writers_ids_are_consecutive(shell: Shell, writers: str, *, is_consecutive: bool) -> None:
     script = 'galera_library() { :; }; write_server_config; cat "$run_dir/my.cnf"'

@@ -62,8 +62,8 @@ class FakeRunFiles(RunFiles):
     def running_server(self) -> str:
         return self.run
 
-    def is_standby(self) -> bool:
-        return False
+    def read_only_table(self) -> int | None:
+        return None
 
 
 class FakeNode(Session):

@@ -85,6 +85,10 @@ class FakeServer(Server):
             self.is_writable = False
         return not self.is_writable
 
+    def close_to_clients(self) -> bool:
+        self.seen.append("disconnects")
+        return self.refuse_writes()
+
     def stay_read_only(self) -> None:
         self.is_writable = False
 

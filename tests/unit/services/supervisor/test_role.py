@@ -154,14 +154,6 @@ _SINGLE_WRITER = {
     ),
     "a follower was made writable": ("says old/ 200; turn 0; set is_writable; turn 2", "free free"),
     "an operator makes the writer read-only": ("writer; set is_writable no; turn 9", "writer"),
-    "a standby is promoted": (
-        "write read-only on; turn 0; turn 0; turn 9; remove read-only; turn 9",
-        "reserved writer writer writer+writes",
-    ),
-    "a standby is promoted while its supervisor is dead": (
-        "write read-only on; turn 0; turn 0; remove read-only; start; turn 9",
-        "reserved writer writer+writes",
-    ),
     "its supervisor died in a handover": (
         f"{_YIELDS}; start; turn 1; {_UNUSED}; turn 2",
         "reserved+writes reserved+writes free",

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from galera_swarm.services.supervisor.member import View, parse_view
-from galera_swarm.services.supervisor.run_files import WAS_STANDBY
+from galera_swarm.services.supervisor.run_files import READ_ONLY
 from tests.unit.services.galera.views import FIRST, SECOND, THIRD
 from tests.unit.services.supervisor.fakes import BALANCER, FakeMember
 
@@ -165,7 +165,7 @@ def test_only_a_load_balancer_makes_a_session_read_only(tmp_path: Path, address,
     [
         ({"writer": ""}, 6, "410"),
         ({"writer": ""}, 4, "404"),
-        ({"writer": "", WAS_STANDBY: ""}, 6, "404"),
+        ({"writer": "", READ_ONLY: ""}, 6, "404"),
         ({}, 6, "200"),
     ],
 )

@@ -146,6 +146,26 @@ def test_a_commit_that_is_under_way_is_waited_for() -> None:
     assert not it.session.matching("^KILL")
 
 
+@pytest.mark.parametrize(
+    ("read_only", "remaining", "statements", "is_closed"),
+    [
+        ([], [], "7 8 ON 7 8", True),
+        (TIMED_OUT, [], "7 8 ON", False),
+        ([], [(8,)], "7 8 ON 7 8", False),
+        ([], LOST, "7 8 ON 7 8", False),
+    ],
+    ids=["all end", "a write holds its lock", "one runs DDL", "no answer"],
+)
+def test_a_standby_is_closed_only_once_no_earlier_session_remains(
+    read_only: Rows | SqlError, remaining: Rows | SqlError, statements: str, *, is_closed: bool
+) -> None:
+    it = Watched()
+    first = {"read_only = ON": read_only, r"^SELECT id FROM .* id IN \(7, 8\)": remaining}
+    it.session.replies = first | it.session.replies
+    assert it.server.close_to_clients() == is_closed
+    assert [text.split()[-1] for text in it.session.matching("^(KILL|SET GLOBAL)")] == statements.split()
+
+
 def test_a_lasting_refusal_is_logged_once(capfd: pytest.CaptureFixture[str]) -> None:
     it = Watched()
     it.session.replies["read_only"] = DENIED
