@@ -14,9 +14,8 @@ from tests.unit.components.stacks import EVERYTHING, ROOT, SERVICE, Stacks, touc
 from tests.unit.settings.config import spoil
 
 CHOSEN: dict[str, Any] = {"loadBalancer.enabled": True, "etcd.enabled": True}
-#: The defaults of the release before.
+#: The images of the release before. Plain replication is not kept (settings/test_default_tls.py).
 OLD = {
-    "database.tls.members": "none",
     "database.image": "mariadb:10.11",
     "etcd.image": "quay.io/coreos/etcd:v3.6.6",
     "loadBalancer.image": "haproxy:2.6",
