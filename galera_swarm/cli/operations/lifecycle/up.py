@@ -118,8 +118,9 @@ def _deploy(stack: EngineStack, begin: Callable[[], None], *, verbose: bool) -> 
     """Run Pulumi, and once more if a step towards TLS has to follow the first run."""
     changes = stack.change("up", verbose=verbose, events=RunEvents(on_change=begin))
     resources = stack.deployment().get("resources") or ()
-    root = next((found for found in resources if found["type"] == "pulumi:pulumi:Stack"), {})
-    if not (reasons := [text for name, text in _SECOND_RUN.items() if name in root.get("outputs", ())]):
+    roots = (found for found in resources if found["type"] == "pulumi:pulumi:Stack")
+    outputs = {name for root in roots for name in root.get("outputs", ())}
+    if not (reasons := [text for name, text in _SECOND_RUN.items() if name in outputs]):
         return changes
     print_message("\n".join(reasons))
     return Counter(changes) + Counter(stack.change("up", verbose=verbose, events=RunEvents()))
