@@ -71,6 +71,6 @@ def test_the_members_change_to_several_writers_and_back(stack: Stack) -> None:
         found = [cluster.ask(member, "SELECT @@read_only")[0][0] for member in cluster.members]
         assert sorted(found) == read_only
         for port in client_ports(outputs):
-            with Ledger([port], cluster.password, name=value) as ledger:
+            with Ledger([port], cluster.password, name=f"with_{value}") as ledger:
                 ledger.await_writes()
         assert stack.changes() == {}
