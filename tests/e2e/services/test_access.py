@@ -31,7 +31,7 @@ KEYS = {
     "host": {
         "publicPorts": [{"port": 6447, "sources": NEIGHBOUR}, {"port": 6446, "sources": ["192.0.2.0/24"]}]
     },
-    "loadBalancer": {"public": ["writer"]},
+    "loadBalancer": {"enabled": True, "public": ["writer"]},
     **{name: {"enabled": True} for name in ("backup", "monitoring")},
     **{name: {"enabled": False} for name in ("etcd", "consul", "aerospike")},
 }
