@@ -29,7 +29,7 @@ _SCRIPTS = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "
 _FOLDERS = ("bootstrap", "election", "peers", "server", "supervision", "transfer")
 #: The supervisor, and the agents' modules that it imports.
 _SUPERVISOR = (
-    "supervisor/*.py",
+    "supervisor/**/*.py",
     "supervisor/*.sql",
     *(f"agent_common/{name}.py" for name in ("login", "orders", "session", "waiting")),
 )

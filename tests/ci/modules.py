@@ -221,7 +221,7 @@ MODULES = (
         "galera_service/connections",
         3,
         21,
-        f"{_members('supervision/poll', 'server/server', 'transfer/wsrep_sst')} {_supervisor('sql')}",
+        f"{_members('server/server', 'transfer/wsrep_sst')} {_supervisor('polling/client', 'sql')}",
     ),
     Module(
         "galera_service/sizing", 1, 19, "settings/sizing.py settings/provider_o components/galera/timeouts"
@@ -241,7 +241,12 @@ MODULES = (
         6,
         f"{_members('transfer/donor', 'transfer/wsrep_sst', 'supervision/work')} {_supervisor('work')}",
     ),
-    Module("galera_service/eviction", 7, 36, _members("peers/eviction")),
+    Module(
+        "galera_service/eviction",
+        7,
+        36,
+        f"{_members('peers/lifeline')} {_supervisor('eviction/', 'provider')}",
+    ),
     Module(
         "galera_service/events",
         2,
@@ -296,10 +301,10 @@ MODULES = (
         "galera_service/stall",
         8,
         31,
-        _members("supervision/stall", "supervision/activity", "supervision/locks", "supervision/hung"),
+        f"{_members('supervision/backoff')} {_supervisor('stalls/', 'peers', 'kernel', 'counters')}",
     ),
-    Module("galera_service/deadlocks", 3, 40, _members("supervision/stall", "supervision/activity")),
-    Module("galera_service/applications", 5, 10, _members("supervision/stall", "supervision/locks")),
+    Module("galera_service/deadlocks", 3, 40, _supervisor("stalls/")),
+    Module("galera_service/applications", 5, 10, _supervisor("stalls/")),
     Module(
         "galera_service/memory",
         5,
@@ -329,7 +334,7 @@ MODULES = (
         "galera_service/fail_open",
         3,
         24,
-        f"{_members('supervision/poll')} {_supervisor('health', 'rules', 'run_files', 'sql')}",
+        _supervisor("polling/", "health", "rules", "run_files", "sql"),
     ),
     Module(
         "galera_service/sessions",

@@ -20,7 +20,7 @@ readonly exchange_port=4569 peers_dir=$keep_dir/peers
 # The first exists while the whole cluster is read-only, and the second until this member is opened again
 # (services/supervisor/standby_rules.py).
 readonly read_only_table=$data_dir/mysql/galera_swarm_read_only.frm read_only_file=$run_dir/read-only
-readonly crowded_file=$run_dir/crowded.cnf # poll.sh describes this file.
+readonly crowded_file=$run_dir/crowded.cnf # services/supervisor/polling/client.py fills it.
 # This file holds the count of consecutive failed SSTs and the time of the last (donor.sh).
 readonly sst_failures_file=$keep_dir/sst-failures
 readonly mark_file=$data_dir/galera-swarm-mark # state.sh describes this file.

@@ -5,16 +5,17 @@ One thread serves all requests, so the answers go on while the member can start 
 
 import asyncio
 import os
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from http import HTTPStatus
 
+from galera_swarm.services.supervisor.health import ANY
 from galera_swarm.services.supervisor.rules import RESERVATION, SILENT, UNREACHABLE, Question
 
 PORT = 9200
 #: A peer in another datacenter gets this much more time.
-_EXTRA_SECONDS = int(os.environ.get("GALERA_EXTRA_ANSWER_SECONDS", "0"))
+EXTRA_SECONDS = int(os.environ.get("GALERA_EXTRA_ANSWER_SECONDS", "0"))
 _REQUEST_SECONDS = 30
 
 
@@ -59,16 +60,25 @@ async def ask(question: Question, port: int = PORT) -> int:
     """
     address, path = question
     try:
-        async with asyncio.timeout(0.5 + _EXTRA_SECONDS):
+        async with asyncio.timeout(0.5 + EXTRA_SECONDS):
             reader, writer = await asyncio.open_connection(address, port)
     except OSError:
         return UNREACHABLE
     with closing(writer):
         try:
-            async with asyncio.timeout((3 if path == RESERVATION else 1) + _EXTRA_SECONDS):
+            async with asyncio.timeout((3 if path == RESERVATION else 1) + EXTRA_SECONDS):
                 writer.write(f"GET {path} HTTP/1.1\r\nHost: member\r\n\r\n".encode())
                 return int((await reader.readline()).partition(b" ")[2][:3])
         except (TimeoutError, ValueError):
             return SILENT
         except OSError:
             return UNREACHABLE
+
+
+def ask_health(addresses: Sequence[str]) -> list[int]:
+    """Return the statuses of these members' health checks. This blocks, so it is not for the main thread."""
+
+    async def ask_each() -> list[int]:
+        return await asyncio.gather(*(ask((address, ANY)) for address in addresses))
+
+    return asyncio.run(ask_each())

@@ -2,20 +2,40 @@
 
 import functools
 import re
+from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
 #: UUID/NAME/ADDRESS:PORT. The UUID is of version 1, and begins with the time of joining, low field first.
-_VIEW_ENTRY = re.compile(r"([0-9a-f]{8})-([0-9a-f]{4})-[0-9a-f]([0-9a-f]{3})-([0-9a-f-]{17})/([^/]*)/([^:]*)")
+_VIEW_ENTRY = re.compile(r"([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})/([^/]*)/([^:]*)")
+NO_ANSWER = "no answer over SQL"
+
+#: Another member's state, by the keys of `own_answer` in services/galera/peers/exchange.sh.
+Answer = Mapping[str, str]
 
 
 class Health(StrEnum):
-    """The result of the last poll of the server (services/galera/supervision/poll.sh)."""
+    """Whether the server can serve clients, according to the polls (polling/rules.py)."""
 
     YES = "yes"
     SPARE = "spare"  # It serves only as a last resort.
     BEHIND = "behind"  # It keeps its sessions, but takes no new ones.
     NO = "no"
+
+
+@dataclass(frozen=True)
+class Result:
+    health: Health
+    reason: str
+
+
+@dataclass(frozen=True)
+class Peer:
+    """A member of a view. uuid: Galera's, of one run of its server."""
+
+    uuid: str
+    name: str
+    address: str
 
 
 class Drain(StrEnum):
@@ -74,16 +94,15 @@ def refine_phase(phase: str, status: str, *, was_primary: bool) -> str:
 
 
 @functools.lru_cache(maxsize=1)
-def members_by_age(members: str) -> tuple[tuple[str, str], ...]:
-    """Return each name and address by the time of joining, on which all agree. A returning member is last."""
-    entries = (entry.groups() for entry in map(_VIEW_ENTRY.match, members.split(",")) if entry)
-    by_age = sorted(entries, key=lambda entry: (entry[2], entry[1], entry[0], entry[3]))
-    return tuple((entry[4], entry[5]) for entry in by_age)
+def members_by_age(members: str) -> tuple[Peer, ...]:
+    """Return them by the time of joining, on which all agree. A returning member is last."""
+    peers = (Peer(*entry.groups()) for entry in map(_VIEW_ENTRY.match, members.split(",")) if entry)
+    return tuple(sorted(peers, key=lambda peer: (peer.uuid[15:18], peer.uuid[9:13], peer.uuid)))
 
 
 @functools.lru_cache(maxsize=1)
 def parse_view(members: str, own_name: str) -> View:
     by_age = members_by_age(members)
-    names, addresses = [name for name, _ in by_age], tuple(address for _, address in by_age)
+    names, addresses = [peer.name for peer in by_age], tuple(peer.address for peer in by_age)
     own = names.index(own_name) if own_name in names else len(names)
     return View(older=addresses[:own], younger=addresses[own + 1 :])

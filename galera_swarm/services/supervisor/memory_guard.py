@@ -16,7 +16,7 @@ from dataclasses import replace
 
 from galera_swarm.services.supervisor import memory_rules as rules
 from galera_swarm.services.supervisor.log import ErrorLog, say
-from galera_swarm.services.supervisor.memory_readings import Kernel
+from galera_swarm.services.supervisor.memory_readings import MemoryReadings
 from galera_swarm.services.supervisor.memory_rules import MIB, STEP, Baseline, Census, Faults, Holder, Memory
 from galera_swarm.services.supervisor.priority import set_nice
 from galera_swarm.services.supervisor.run_files import RunFiles
@@ -83,7 +83,9 @@ class GuardSession:
 class MemoryGuard:
     """Has its own thread, since its statements may block."""
 
-    def __init__(self, files: RunFiles, session: GuardSession, kernel: Kernel, clock: Callable[[], float]):
+    def __init__(
+        self, files: RunFiles, session: GuardSession, kernel: MemoryReadings, clock: Callable[[], float]
+    ):
         self._files, self._session, self._kernel, self._clock = files, session, kernel, clock
         self._errors = ErrorLog("watch the sessions' memory")
         self._is_short: bool | None = None
@@ -219,20 +221,18 @@ class MemoryGuard:
         )
         if len(held) > 1:
             text += f", and sessions of {len(held) - 1} other account(s)"
-        self._note("ended_for_memory", f"{int(time.time())} {name}\n")
-        self._note("incident", f"{text} [v1 memory-short]\n")
+        self._note("ended_for_memory", f"{int(time.time())} {name}")
+        self._note("incident", f"{text} [v1 memory-short]")
         say(f"{text} [v1 memory-short]")
 
     def _flag(self, *, is_short: bool) -> None:
-        if is_short != self._is_short and self._note(_SHORT, "yes\n" * is_short):
+        if is_short != self._is_short and self._note(_SHORT, "yes" * is_short):
             self._is_short = is_short
 
     def _note(self, name: str, text: str) -> bool:
         """The directory is in memory, so this may fail, which must not keep sessions from being ended."""
-        draft = self._files.run_dir / "memory.new"
         try:
-            draft.write_text(text, "utf-8")
-            draft.replace(self._files.run_dir / name)
+            self._files.write(name, text)
         except OSError:
             return False
         return True

@@ -5,27 +5,20 @@ import re
 from contextlib import suppress
 from dataclasses import dataclass
 
+from galera_swarm.services.supervisor.kernel import read, stat_fields
 from galera_swarm.services.supervisor.memory_budget import reserve_mb
 from galera_swarm.services.supervisor.memory_rules import MIB, Faults, Memory
 
 
-def _text(path: str) -> bytes:
-    try:
-        with open(path, "rb", buffering=0) as file:
-            return file.read()
-    except (FileNotFoundError, ProcessLookupError, PermissionError):
-        return b""
-
-
 def _numbers(path: str, *names: bytes) -> list[int]:
     """Return the last number in the line of each name, or nothing if one is missing."""
-    text = b"\n" + _text(path)
+    text = b"\n" + read(path)
     found = [re.search(rb"\n%b\b.*\s(\d+)" % name, text) for name in names]
     return [int(match[1]) for match in found if match] if all(found) else []
 
 
 @dataclass(frozen=True)
-class Kernel:
+class MemoryReadings:
     proc: str = "/proc"
     cgroup: str = "/sys/fs/cgroup"
 
@@ -50,7 +43,7 @@ class Kernel:
 
     def _container(self) -> list[int]:
         """Return its limit and two kinds of use, in bytes. Without a limit, cgroups v1 shows a huge one."""
-        limit = _text(f"{self.cgroup}/memory.max").strip()
+        limit = read(f"{self.cgroup}/memory.max").strip()
         if limit.isdigit() and (used := _numbers(f"{self.cgroup}/memory.stat", b"anon", b"shmem")):
             return [int(limit), *used]
         names = (b"hierarchical_memory_limit", b"total_rss", b"total_shmem")
@@ -60,7 +53,6 @@ class Kernel:
         found = {}
         with suppress(FileNotFoundError, ProcessLookupError):
             for thread in os.listdir(f"{self.proc}/{pid}/task"):
-                # A thread's name may contain spaces.
-                if fields := _text(f"{self.proc}/{pid}/task/{thread}/stat").rpartition(b")")[2].split():
+                if fields := stat_fields(f"{self.proc}/{pid}/task/{thread}"):
                     found[int(thread)] = int(fields[7])
         return Faults(size, found)

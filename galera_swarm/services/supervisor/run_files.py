@@ -1,13 +1,19 @@
 """The files that the supervisor shares with the member's scripts (docs/internals/member-files.md)."""
 
 import os
+import re
 import threading
+import time
+from contextlib import suppress
 from pathlib import Path
 
 from galera_swarm.services.supervisor.member import (
+    NO_ANSWER,
     Drain,
     Health,
     Member,
+    Peer,
+    Result,
     members_by_age,
     parse_view,
     refine_phase,
@@ -27,7 +33,16 @@ DIFFERS = "differs"
 #: These exist while this member's event scheduler is on, while the supervisor switches it, and once the
 #: server is about to stop.
 RUNS_EVENTS, SWITCHES_EVENTS, LEAVES_EVENTS = "runs-events", "switches-events", "leaves-events"
-_DRAINING = "draining"
+#: This holds a `Drain`.
+DRAINING = "draining"
+#: While the server applies nothing, this holds the best status that health checks may answer, and the cause.
+STALLED = "stalled"
+#: This exists while a client's lock is tolerated. It is not empty if the writer may keep its role.
+LOCKED = "locked"
+#: This exists while flow control is relaxed for such a lock.
+RELAXED = "relaxed"
+#: While the server is nearly full, this holds the scripts' login for the extra port.
+CROWDED = "crowded.cnf"
 
 
 def first_line(path: Path | str) -> str:
@@ -48,7 +63,7 @@ class RunFiles:
     def __init__(self, name: str, run_dir: Path, data_dir: Path) -> None:
         self.name, self.run_dir, self.data_dir = name, run_dir, data_dir
         self.keep_dir = data_dir / ".galera-swarm"
-        self._poll = ""
+        self.log = run_dir / "mariadbd.log"
 
     def read(self, name: str) -> str:
         return first_line(f"{self.run_dir}/{name}")
@@ -58,67 +73,95 @@ class RunFiles:
 
     def flag(self, name: str, *, is_set: bool) -> None:
         """Create or remove an empty file, which needs no free space."""
-        if is_set:
-            (self.run_dir / name).touch()
-        else:
+        if not is_set:
             (self.run_dir / name).unlink(missing_ok=True)
+        elif not self.has(name):  # It may belong to root.
+            (self.run_dir / name).touch()
 
     def set_drain(self, drain: Drain) -> None:
         if drain is Drain.NONE:
-            self.flag(_DRAINING, is_set=False)
+            self.flag(DRAINING, is_set=False)
         else:
-            self._write(_DRAINING, drain)
+            self.write(DRAINING, drain)
 
     def request_resync(self, donor: str) -> None:
         """Ask the scripts for a restart with an SST (supervision/consistency)."""
-        self._write("resync-request", donor)
+        self.write("resync-request", donor)
 
     def set_worked(self, unix_time: int) -> None:
-        self._write("worked", str(unix_time))
+        self.write("worked", str(unix_time))
 
-    def _write(self, name: str, line: str) -> None:
+    def write(self, name: str, text: str) -> None:
+        """Replace a file, which others read at any time. It may hold a password."""
         draft = self.run_dir / f"{name}.{threading.get_ident()}"
-        draft.write_text(f"{line}\n")
+        draft.touch(0o600)
+        draft.write_text(text and f"{text}\n", "utf-8")
         draft.replace(self.run_dir / name)
+
+    def wake_role(self) -> None:
+        with (
+            suppress(OSError),
+            open(os.open(self.run_dir / "news", os.O_WRONLY | os.O_NONBLOCK), "wb", 0) as fifo,
+        ):
+            fifo.write(b"\n")
+
+    def step_down(self) -> None:
+        """Tell the entrypoint that the server is stopped on purpose, so that the member decides again."""
+        self.flag("step_down", is_set=True)
+        with suppress(OSError):  # The directory is in memory, which may be short.
+            self.write("phase", "stopping")
+        self.wake_role()
+
+    def provider_option(self, name: str) -> str:
+        """Return the value with which the server has started. The later option wins."""
+        options = (self.run_dir / "my.cnf").read_text("utf-8")
+        return str(re.findall(rf'[";]{re.escape(name)}=([^;"]*)', options)[-1])
 
     def sees(self, member: str) -> bool:
         """Return whether a member of that name is in the view."""
         return f"/{member}/" in self.read("view_now")
 
+    def view(self) -> tuple[Peer, ...]:
+        """Return the members of the last Primary view, oldest first."""
+        return members_by_age(self.read("view_now").partition(" ")[2])
+
     def member_names(self) -> list[str]:
-        """Return the members of the view, oldest first."""
-        return [name for name, _ in members_by_age(self.read("view_now").partition(" ")[2])]
+        return [peer.name for peer in self.view()]
 
     def phase(self) -> str:
         was_primary = self.has("was_primary")
         return refine_phase(self.read("phase") or "recovering", self.read("status"), was_primary=was_primary)
 
+    def has_quorum(self, phase: str = "") -> bool:
+        """Return whether the server is in a Primary component, where it may still be catching up."""
+        phase = phase or self.phase()
+        return phase == "primary" or (phase == "joining" and self.has("was_primary"))
+
     def observe(self) -> Member:
-        phase = self.phase()
-        health, reason = self._last_poll()
-        stall_status, _, stall_cause = self.read("stalled").partition(" ")
+        phase, poll = self.phase(), self.last_poll()
+        stall_status, _, stall_cause = self.read(STALLED).partition(" ")
         return Member(
             phase=phase,
-            has_quorum=phase == "primary" or (phase == "joining" and self.has("was_primary")),
+            has_quorum=self.has_quorum(phase),
             has_lost_quorum=self.has(LOST_QUORUM),
             view=parse_view(self.read("view_now").partition(" ")[2], self.name),
-            health=health,
-            reason=reason,
+            health=poll.health,
+            reason=poll.reason,
             stall_status=int(stall_status or 200),
             stall_cause=stall_cause,
-            is_locked=bool(self.read("locked")),
-            drain=Drain(self.read(_DRAINING)),
+            is_locked=bool(self.read(LOCKED)),
+            drain=Drain(self.read(DRAINING)),
             is_different=self.has(DIFFERS),
         )
 
-    def _last_poll(self) -> tuple[Health, str]:
-        """Return the last result however old it is, since overload delays the polls too.
+    def last_poll(self) -> Result:
+        """Return the last result however old it is, since overload delays the polls too."""
+        _, health, reason = (self.read("serves") or f"0 no {NO_ANSWER} yet").split(" ", 2)
+        return Result(Health(health), reason)
 
-        The file is empty for a moment whenever it is rewritten, which must not count as a refusal.
-        """
-        self._poll = self.read("serves") or (self._poll if self.has("serves") else "")
-        _, health, reason = (self._poll or "0 no no answer over SQL yet").split(" ", 2)
-        return Health(health), reason
+    def set_last_poll(self, result: Result) -> None:
+        """The scripts and the server's priority service also read its time, in microseconds."""
+        self.write("serves", f"{time.time_ns() // 1000} {result.health} {result.reason}")
 
     def running_server(self) -> str:
         """Return a name for this run of the server, or nothing if none is running."""
@@ -129,7 +172,7 @@ class RunFiles:
         return Mark(self.read(READ_ONLY)) if self.has(READ_ONLY) else None
 
     def set_mark(self, mark: Mark) -> None:
-        self._write(READ_ONLY, mark)
+        self.write(READ_ONLY, mark)
 
     def read_only_table(self) -> int | None:
         """Return when the table of a standby was created, if it exists. This reads the volume."""

@@ -45,12 +45,34 @@ def logins(root_password: str, monitor_password: str) -> list[Login]:
     ]
 
 
+def connect(
+    socket: str, login: Login, seconds: float, *, as_bytes: bool = False
+) -> "pymysql.Connection[Any]":
+    """Raises SqlError. seconds: the limit for each answer. as_bytes: texts are not decoded."""
+    forget_tls_errors()
+    return pymysql.connect(
+        unix_socket=socket if login.on_socket else None,
+        host="127.0.0.1",
+        port=EXTRA_PORT,
+        user=login.user,
+        password=login.password.encode(),
+        ssl_disabled=login.on_socket and login.user != AGENT_USER,
+        autocommit=True,
+        use_unicode=not as_bytes,
+        init_command=_SETTINGS,
+        connect_timeout=2,
+        read_timeout=seconds,
+        write_timeout=seconds,
+    )
+
+
 class Session:
     """One thread's connection. It stays open, and so outlasts a full server or a new password."""
 
-    def __init__(self, socket: str, logins: Sequence[Login], seconds: float) -> None:
-        """seconds: the limit for each answer."""
-        self._socket, self._logins, self._seconds = socket, logins, seconds
+    def __init__(
+        self, socket: str, logins: Sequence[Login], seconds: float, *, as_bytes: bool = False
+    ) -> None:
+        self._socket, self._logins, self._seconds, self._as_bytes = socket, logins, seconds, as_bytes
         self._connection: pymysql.Connection[Any] | None = None
 
     def rows(self, statement: str) -> Sequence[tuple[Any, ...]]:
@@ -76,21 +98,8 @@ class Session:
 
     def _log_in(self, logins: Sequence[Login]) -> "pymysql.Connection[Any]":
         login, *others = logins
-        forget_tls_errors()
         try:
-            connection = pymysql.connect(
-                unix_socket=self._socket if login.on_socket else None,
-                host="127.0.0.1",
-                port=EXTRA_PORT,
-                user=login.user,
-                password=login.password.encode(),
-                ssl_disabled=login.on_socket and login.user != AGENT_USER,
-                autocommit=True,
-                init_command=_SETTINGS,
-                connect_timeout=2,
-                read_timeout=self._seconds,
-                write_timeout=self._seconds,
-            )
+            connection = connect(self._socket, login, self._seconds, as_bytes=self._as_bytes)
             connection.query("SHOW WARNINGS")  # With an expired password, only SET succeeds.
         except SqlError as exc:
             # Only MariaDB has the extra port.

@@ -98,7 +98,7 @@ def test_health_checks_status_and_scripts_get_in(member: Members) -> None:
         with plainly.open(f"http://{member.address(1)}:9200/", timeout=20) as answer:
             return bytes(answer.read())
 
-    scripts = "for part in member flavor server activity; do . /opt/galera-swarm/$part.sh; done"
+    scripts = "for part in member flavor server; do . /opt/galera-swarm/$part.sh; done"
     with exhausted(member, 1):
         eventually("a health check by SQL", lambda: health() == b"Synced\n")
         answer = query(FakeServer(member, 1), member.name(1), with_tables=True)

@@ -137,16 +137,20 @@ def test_a_member_that_rejects_queries_still_leaves(balancers: Balancers, mode: 
     await_writer(balancers, 1)
 
 
+def login(members: Members, n: int) -> str:
+    return members.inside(n, f"sed -n /^user=/p {RUN_DIR}/login.cnf")
+
+
 def test_refused_logins_of_our_own_accounts_close_no_session(balancers: Balancers) -> None:
     members = balancers.members
     await_writer(balancers, 1)
     with closing(connect(balancers.endpoints[0], members.password, seconds=30)) as held:
         members.sql(1, "ALTER USER galera_swarm_monitor@localhost PASSWORD EXPIRE")
-        eventually("another login", lambda: "root" in members.inside(1, f"grep user= {RUN_DIR}/monitor.cnf"))
+        eventually("another login", lambda: "root" in login(members, 1))
         members.sql(2, "SET GLOBAL read_only = ON")
         balancers.await_checks(2, "no read only")
         members.sql(1, "ALTER USER root@localhost ACCOUNT LOCK")
-        eventually("a third login", lambda: "agent" in members.inside(3, f"grep user= {RUN_DIR}/monitor.cnf"))
+        eventually("a third login", lambda: "agent" in login(members, 3))
         members.sql(3, "SET GLOBAL read_only = ON")
         balancers.await_checks(3, "no read only")
         members.sql(1, "ALTER USER galera_swarm_agent ACCOUNT LOCK")

@@ -54,7 +54,7 @@ def await_report(members: Members, lacking: str) -> None:
 
 def test_jobs_that_die_are_replaced_without_a_restart(members: Members) -> None:
     view = members.status(2)["wsrep_cluster_conf_id"]
-    members.inside(2, f"kill -KILL $(cat {RUN_DIR}/job-{{run_supervisor,health_poll_loop,watch_server}})")
+    members.inside(2, f"kill -KILL $(cat {RUN_DIR}/job-{{run_supervisor,watch_server}})")
     eventually("new jobs", lambda: all_jobs_run(members))
     members.sql(2, "SET GLOBAL read_only = ON")
     eventually("a new poll", lambda: "read only" in members.inside(2, f"cat {RUN_DIR}/serves"))

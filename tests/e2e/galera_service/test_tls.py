@@ -11,6 +11,7 @@ from typing import Any
 import pymysql
 import pytest
 
+from components.galera.python_volume import PYTHON_VOLUME
 from galera_swarm.cli.client.accounts import take_inventory
 from galera_swarm.cli.operations.repair.accounts import repair_accounts
 from providers.galera.accounts import password_hash
@@ -153,9 +154,12 @@ def test_clients_without_tls_are_refused_for_as_long_as_that_is_wanted(
 
 OURS = ["root", "galera_swarm_agent", "swarm_monitoring"]
 WITH_TLS = ["GALERA_TLS_CLIENTS=optional"]
-#: What a member's scripts do while root is locked. It prints the exit status.
-AS_AGENT = """cd /opt/galera-swarm && . ./member.sh && . ./flavor.sh && . ./server.sh || exit
-as_administrator 'DO 0'; echo $?"""
+#: What the supervisor does while root is locked. It prints whether that succeeded.
+AS_AGENT = f"""cd /opt/galera-swarm && {PYTHON_VOLUME.target}/python -B -c '
+from galera_swarm.services.supervisor import provider, run_files, sql
+root, agent, *_ = sql.logins(run_files.first_line("/run/secrets/galera_root_password"), "")
+session = sql.Session("/run/mysqld/mysqld.sock", [root, agent], 20)
+print(provider.Provider(lambda: session).set(then=["DO 0"]))'"""
 
 
 def served_in_plain_text(members: Members, n: int) -> list[str]:
@@ -192,7 +196,7 @@ def test_our_accounts_need_tls_on_each_member_that_has_it_wherever_its_data_came
         assert values(connection, "SHOW SESSION STATUS LIKE 'Ssl_cipher'")["Ssl_cipher"]
 
     members.sql(2, "ALTER USER root@localhost ACCOUNT LOCK")
-    assert members.inside(2, AS_AGENT).split() == ["0"]
+    assert members.inside(2, AS_AGENT) == "True"
     members.sql(2, "ALTER USER root@localhost ACCOUNT UNLOCK")
 
     def repaired(n: int) -> list[str]:

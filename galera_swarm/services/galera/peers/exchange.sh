@@ -78,12 +78,12 @@ reachable_addresses() { # ADDRESS...
 # fields that elections use. The others are:
 #   vote, voted         the vote that this member has granted, and its reply to this request for one (vote.sh)
 #   gives, segment      the joiner that it is the donor of, and its datacenter's number (donor_choice.sh)
-#   applied, flow       its last polled seqno, and its state of flow control (stall.sh)
+#   applied, flow       its last polled seqno, and its state of flow control
 #   stalled, leaving    why it has stopped applying, and whether it is about to restart for that reason
 #   read_only, writer   whether the cluster is read-only, and whether the load balancers send writes here
 #   peers               the addresses at which it last reached its peers
 own_answer() { # [VOTED]
-    local result data uuid seqno safe flaw current_phase epoch state_epoch line quiet ahead polled_seqno flow backlog
+    local result data uuid seqno safe flaw current_phase epoch state_epoch line quiet ahead polled_seqno flow
     read_note "$run_dir/epoch" 00000000
     epoch=$result
     read_phase
@@ -111,7 +111,7 @@ own_answer() { # [VOTED]
     read_server_series && line+=" line=$result"
     [[ $data == unknown ]] || line+=${flaw:+ flaw=$flaw}
     line+=${GALERA_SEGMENT:+ segment=$GALERA_SEGMENT}
-    ! read_progress 3000000 || line+=" applied=$polled_seqno flow=$flow"
+    ! read_progress || line+=" applied=$polled_seqno flow=$flow"
     [[ ! -e $read_only_table ]] || line+=" read_only=yes"
     [[ ! -e $run_dir/writer ]] || line+=" writer=yes"
     read_note "$run_dir/stalled"
@@ -122,12 +122,12 @@ own_answer() { # [VOTED]
     printf '%s' "$line"
 }
 
-# Sets the caller's polled_seqno, flow and backlog from stall.sh's last sample. It returns 1 if the sample is
-# older than MICROSECONDS.
-read_progress() { # MICROSECONDS
+# Sets the caller's polled_seqno and flow from the supervisor's last poll. It returns 1 if that is over three
+# seconds old.
+read_progress() {
     local stamp=""
-    { read -r stamp polled_seqno flow backlog <"$run_dir/progress"; } 2>/dev/null
-    [[ $stamp =~ ^[0-9]+$ ]] && ((${EPOCHREALTIME/[.,]/} - stamp < $1))
+    { read -r stamp polled_seqno flow <"$run_dir/progress"; } 2>/dev/null
+    [[ $stamp =~ ^[0-9]+$ ]] && ((${EPOCHREALTIME/[.,]/} - stamp < 3000000))
 }
 
 # Returns yes if the volume has an unused bootstrap permit, and any data in it was created under that permit.

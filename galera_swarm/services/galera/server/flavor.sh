@@ -10,7 +10,7 @@ readonly setup_options=(--wsrep-on=OFF --wsrep-provider=none --skip-networking -
 # yet.
 readonly install_options=(--default-time-zone=SYSTEM --enforce-storage-engine= --skip-log-bin --expire-logs-days=0)
 # The extra port has its own connections: for the agents, and for our scripts when clients have used up theirs
-# (update_extra_port_login).
+# (services/supervisor/polling/client.py).
 readonly extra_port=3316
 readonly scheduler_default=OFF # This is the server's default for event_scheduler.
 

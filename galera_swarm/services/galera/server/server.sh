@@ -30,32 +30,6 @@ provider_options() {
     members_tls_options
 }
 
-# Sets Galera's options in this order in one session, and then runs STATEMENT. With the plugin wsrep_provider
-# loaded, each option of Galera is a variable of its own, and a period is a number.
-set_provider_options() { # 'NAME=VALUE ...' [STATEMENT]
-    local option name literal plain="" for_plugin=""
-    for option in $1; do
-        name=${option%%=*} literal="'${option#*=}'"
-        [[ ! $option =~ =(PT)?([0-9.]+)S?$ ]] || literal=${BASH_REMATCH[2]}
-        plain+="SET GLOBAL wsrep_provider_options = '$option'; "
-        for_plugin+="SET GLOBAL wsrep_provider_${name//./_} = $literal; "
-    done
-    as_administrator "$plain${2-}" || as_administrator "$for_plugin${2-}"
-}
-
-# Runs statements that need more privileges than as_supervisor has. Root may be locked or have a new password.
-as_administrator() { # STATEMENTS
-    local client login=$run_dir/administrator.$BASHPID.cnf user error status=1
-    client=$(program mariadb mysql) || return 1
-    for user in root galera_swarm_agent; do
-        client_config "$login" "$user" "$secrets_dir/galera_root_password" "$(monitor_options)" || break
-        error=$(timeout 2 "$client" --defaults-file="$login" -e "$1" 2>&1) && status=0
-        [[ $error == *ERROR* ]] || break
-    done
-    rm -f "$login"
-    return "$status"
-}
-
 # Galera verifies the issuer of a peer's certificate, but no name. A socket that accepts both TLS and plain
 # connections (socket.dynamic) blocks for up to 0.75 s on each new one (gu_asio_stream_engine.cpp). Several
 # such waits can add up, hence the longer timeouts.
@@ -161,6 +135,14 @@ client_config() { # FILE USER PASSWORD_FILE [OPTIONS]
     (umask 077 && printf '%s\n' '[mysql]' 'init-command=SET wsrep_sync_wait = 0 /*M! , wsrep_OSU_method = TOI */' \
         '[client]' ${4:+"$4"} ${before:+"$before"} "user=$2" "password=\"$password\"" "socket=$socket" \
         "${GALERA_TLS_CLIENTS:+disable-ssl-verify-server-cert}" ${after:+"$after"} >"$1") && chown mysql: "$1"
+}
+
+# Runs the statements as the account that can see and kill every session.
+as_supervisor() { # STATEMENTS [SECONDS]
+    local client login=$run_dir/supervisor.cnf
+    client=$(program mariadb mysql) || return 1
+    [[ -s $login ]] || client_config "$login" mysql "$secrets_dir/galera_monitor_password" "$(monitor_options)"
+    printf '%s;\n' "$1" | as_mysql timeout "${2:-1}" "$client" --defaults-file="$login" --force --unbuffered -NB 2>/dev/null
 }
 
 # ---- our address on the network we share with the peers ----------------------------------------------------

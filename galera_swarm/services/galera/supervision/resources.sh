@@ -9,6 +9,7 @@
 # entrypoint that the server was stopped on purpose, and `incident` keeps the reason for `status`. read_note
 # and read_phase (member.sh) return their text in `result`.
 
+: "${proc_dir:=/proc}"
 readonly descriptor_samples=10 # The samples are a second apart.
 
 # Starts a job that is kept running until the container ends.
@@ -70,7 +71,7 @@ record_memory_kill() {
 
 job_restart_loop() {
     while kill -0 "$server_pid" 2>/dev/null; do
-        start_missing_jobs "${member_jobs[@]}" watch_server watch_donor_transfers follow_peers
+        start_missing_jobs "${member_jobs[@]}" watch_server watch_donor_transfers
         pause 1
     done
 }

@@ -1,9 +1,8 @@
 # shellcheck shell=bash
-# Starts the supervisor (services/supervisor), and asks it to drain the clients. It writes these files:
-#   claim_file   exists while this member is the writer
-#   drain_file   exists while this member turns clients away before a stop or a backup
+# Starts the supervisor (services/supervisor), and asks it to drain the clients. It keeps drain_file while
+# this member turns clients away before a stop or a backup.
 
-readonly claim_file=$run_dir/writer drain_file=$run_dir/draining
+readonly drain_file=$run_dir/draining
 : "${python:=/opt/galera-swarm-python/python}"
 
 run_supervisor() {
@@ -38,6 +37,13 @@ read_only_option() {
         return 0
     fi
     printf -- --read-only=ON
+}
+
+# Returns 0 if a poll of the last three seconds found the server Synced, which saves starting a client.
+was_just_synced() {
+    local stamp="" answer
+    { read -r stamp answer <"$run_dir/serves"; } 2>/dev/null
+    [[ $stamp =~ ^[0-9]+$ && $answer == 'yes Synced' ]] && ((${EPOCHREALTIME/[.,]/} - stamp < 3000000))
 }
 
 # Moves the events and the clients to other members. The supervisor's own timeouts add up to less than ours.

@@ -12,8 +12,6 @@
 # From member.sh: `noted` prints a state file's first line. read_note, read_phase and read_field return their
 # text in `result`. State files are in memory (run_dir) or in the volume (keep_dir).
 
-. "${BASH_SOURCE[0]%/*}/eviction.sh"
-
 readonly log_limit=$((8 * 1024 * 1024)) no_quorum_delay=2 reconnect_timeout=60 broken_component_timeout=5
 : "${unresponsive_timeout:=60}" # These timeouts are in seconds.
 
@@ -54,7 +52,6 @@ watch_server() {
         ((tick % 5)) || check_notifications
         # On a full disk, a server is slow to leave after a lost vote.
         ((tick % 5)) || { mark_inconsistent; trim_log; }
-        ((tick % 5)) || reset_backlog_if_full
         ((tick % 10)) || { [[ $current_phase != joining ]] || report_sst_progress; }
         ((tick % 30)) || report_low_disk
         ((tick % 600)) || forget_departed_peers
@@ -130,6 +127,9 @@ confirmed_seqno() {
 # Returns 0 once the starting server has reached a Primary component. Until then it holds none of its data,
 # and is safe to kill.
 has_reached_primary() { [[ -e $run_dir/was_primary ]] || grep -qF 'Shifting OPEN -> PRIMARY' "$log_file"; }
+
+# Galera logs "Restored state" instead of "Shifting" when a member resumes a state, as after a loss of quorum.
+state_changes() { grep -aoE '(Shifting|Restored state) [^ ]+ -> [^ ]+' "$log_file"; }
 
 # Returns 0 if the server is in a Primary component now. Outside one, the last state in its log is OPEN or
 # CLOSED.

@@ -12,8 +12,8 @@ from tests.unit.services.image import system_programs
 
 PARTS = (
     *("member", "view", "state", "vote", "exchange", "discovery", "flavor"),
-    *("watch", "donor", "split", "server", "birth", "scripts", "evidence", "decide", "members", "poll"),
-    *("supervisor", "upgrade", "tls", "stall", "activity", "voted_out"),
+    *("watch", "donor", "split", "server", "birth", "scripts", "evidence", "decide", "members", "lifeline"),
+    *("supervisor", "upgrade", "tls", "backoff", "voted_out"),
     *("schema_sync", "work", "donor_choice", "resources"),
 )
 

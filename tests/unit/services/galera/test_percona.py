@@ -266,11 +266,3 @@ class TestWithoutTheProgramsOfOtherImages:
         percona.run(script)
         asked = (percona.run_dir / "socat.args").read_text()
         assert asked.split() == ["-u", "/dev/null", "FD:9,flock-ex", "-u", "/dev/null", "FD:8,flock-ex-nb"]
-
-
-class TestHealth:
-    def test_the_poll_uses_the_mysql_client(self, percona: Shell) -> None:
-        lines = "wsrep_cluster_status\\tPrimary\\nwsrep_ready\\tON\\nwsrep_local_state\\t4\\n"
-        percona.peers.program("mysql", f"printf '{lines}'")
-        poll = "trap '' PIPE; proc_dir=$run_dir update_health_cache; cat $health_cache_file"
-        assert percona.run(poll).endswith(" yes Synced")

@@ -67,7 +67,7 @@ def test_only_a_silent_server_without_a_free_descriptor_is_restarted(
 ) -> None:
     before = f"""until [[ $(</proc/$server_pid/stat) == *"(sleep) S"* ]]; do :; done
         {shutil.which("prlimit")} --pid "$server_pid" --nofile={limit}:
-        echo "9${{EPOCHREALTIME/[.,]/}} {poll}" >"$health_cache_file" """
+        echo "9${{EPOCHREALTIME/[.,]/}} {poll}" >"$run_dir/serves" """
     assert restarts(member, before) == is_restarted
 
 

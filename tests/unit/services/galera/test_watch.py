@@ -1,5 +1,6 @@
 """The watchdog for a running server that does not answer SQL, and for joins that cannot finish."""
 
+import time
 from pathlib import Path
 
 import pytest
@@ -246,3 +247,20 @@ def test_a_shutdown_over_sql_gets_time_to_flush_pages(shell: Shell, log: str, gi
     shell.log.write_text(f"WSREP: Shifting OPEN -> CLOSED (TO: 3)\n{log}\n")
     output = shell.run('stop_for_election() { echo "given ${1:-unlimited} s"; }; check_left_cluster')
     assert output.splitlines()[-1] == f"given {given} s"
+
+
+@pytest.mark.parametrize(
+    ("age_seconds", "word", "clients"),
+    [
+        (-60, "yes Synced", []),
+        (-60, "yes no answer over SQL", ["mariadb-admin"]),
+        (4, "yes Synced", ["mariadb-admin"]),
+    ],
+)
+def test_a_fresh_cached_result_saves_starting_a_client(
+    shell: Shell, age_seconds: int, word: str, clients: list[str]
+) -> None:
+    """A timestamp in the future stays fresh on a slow machine."""
+    shell.peers.program("mariadb-admin", 'echo mariadb-admin >>"$run_dir/clients"')
+    (shell.run_dir / "serves").write_text(f"{time.time_ns() // 1000 - age_seconds * 10**6} {word}\n")
+    assert shell.run(': >"$run_dir/clients"; is_unresponsive; cat "$run_dir/clients"').split() == clients

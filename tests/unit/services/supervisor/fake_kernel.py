@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from galera_swarm.services.supervisor.memory_guard import GuardSession, MemoryGuard
-from galera_swarm.services.supervisor.memory_readings import Kernel
+from galera_swarm.services.supervisor.memory_readings import MemoryReadings
 from galera_swarm.services.supervisor.memory_rules import MIB, Census, Faults, Listed, Memory
 from galera_swarm.services.supervisor.run_files import RunFiles
 from galera_swarm.services.supervisor.sql import SqlError
@@ -14,11 +14,11 @@ from tests.unit.services.supervisor.fakes import FakeClock
 RESERVE = 72
 
 
-def kernel_with(files: dict[str, str], root: Path) -> Kernel:
+def kernel_with(files: dict[str, str], root: Path) -> MemoryReadings:
     for name, text in files.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
-    return Kernel(str(root), str(root))
+    return MemoryReadings(str(root), str(root))
 
 
 class FakeRunFiles(RunFiles):
@@ -48,14 +48,14 @@ class FakeLoadedServer(GuardSession):
         self.files.flag("was_primary", is_set=True)
         server = self
 
-        class FakeKernel(Kernel):
+        class FakeReadings(MemoryReadings):
             def memory(self, pid: str) -> Memory:
                 return Memory(server.size, server.spare, RESERVE * MIB)
 
             def faults(self, pid: str, size: int) -> Faults:
                 return Faults(size, dict(server.faults))
 
-        self.guard = MemoryGuard(self.files, self, FakeKernel(), self.clock)
+        self.guard = MemoryGuard(self.files, self, FakeReadings(), self.clock)
         self.wait(1)
 
     def wait(self, seconds: float) -> None:

@@ -19,7 +19,7 @@ REQUEST = b"GET /writer HTTP/1.1\r\nX-State:  UP: 1\r\n\r\n"
 @pytest.fixture
 def patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Waits as for another datacenter, so a busy machine is no reason to fail."""
-    monkeypatch.setattr(health_port, "_EXTRA_SECONDS", 20)
+    monkeypatch.setattr(health_port, "EXTRA_SECONDS", 20)
 
 
 async def echo(request: Request, seconds: float = 0) -> tuple[int, str]:

@@ -72,7 +72,6 @@ _RULES = {
         "writer reserved",
     ),
     "1: it stops": ("writer; write draining leaving; turn 0", "reserved"),
-    "1: its poll is being rewritten": ("writer; turn 0; write serves; turn 0", "writer writer"),
     "1: its server stops": ("writer; write phase stopping; turn 0", "reserved"),
     "1: its server disconnects": ("writer; write status disconnecting no u; turn 0", "reserved"),
     "2: an older member serves": ("says old/ 200; turn 0", "free"),

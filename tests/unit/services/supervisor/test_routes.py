@@ -95,10 +95,8 @@ def test_the_last_poll_counts_however_old_it_is(tmp_path: Path, last: str, statu
     assert FakeMember(tmp_path, serves=f"1 {last}").answer("/").startswith(status)
 
 
-def test_the_last_poll_counts_while_it_is_rewritten_but_not_for_the_next_server(tmp_path: Path) -> None:
+def test_the_last_poll_does_not_count_for_the_next_server(tmp_path: Path) -> None:
     member = FakeMember(tmp_path)
-    member.answer("/")
-    (tmp_path / "serves").write_text("")
     assert member.answer("/") == "200 Synced"
     (tmp_path / "serves").unlink()
     assert member.answer("/") == "503 no answer over SQL yet"

@@ -1,0 +1,139 @@
+"""Keeps a lifeline to every peer: a connection of the peer protocol that stays open after the signed reply.
+
+The peer closes it when its server exits (services/galera/peers/lifeline.sh), and the peer's kernel does when
+the whole container is killed.
+"""
+
+import errno
+import socket
+import threading
+import time
+from collections.abc import Callable
+
+from galera_swarm.services.supervisor import peers
+from galera_swarm.services.supervisor.eviction.rules import Knock, is_closed, may_evict
+from galera_swarm.services.supervisor.member import Peer
+from galera_swarm.services.supervisor.peers import Exchange
+from galera_swarm.services.supervisor.provider import Provider
+from galera_swarm.services.supervisor.reports import Reports
+from galera_swarm.services.supervisor.run_files import RunFiles
+
+_GALERA_PORT, _KNOCKS = 4567, 15
+#: After three missed heartbeats a peer no longer counts as Primary. After ten such waits, it is given up.
+_SILENT_SECONDS, _MAX_SILENCES = 6, 10
+#: With a peer's UUID, this file exists while that peer is Primary on its lifeline.
+_ALIVE = "lifeline-"
+#: This file holds the UUID that this member has evicted last.
+_EVICTED = "evicted"
+_PERIOD = "evs.join_retrans_period"
+
+
+def knock(address: str, port: int = _GALERA_PORT) -> Knock:
+    """The kernel accepts connections for a server however busy or frozen that is, and while it is killed."""
+    try:
+        socket.create_connection((address, port), timeout=0.25).close()
+    except TimeoutError:
+        return Knock.TIMED_OUT
+    except OSError as exc:
+        return Knock.REFUSED if exc.errno in (errno.ECONNREFUSED, errno.EHOSTUNREACH) else Knock.OTHER
+    return Knock.OTHER
+
+
+class Lifelines:
+    """Each peer has a thread."""
+
+    def __init__(
+        self,
+        files: RunFiles,
+        exchange: Exchange,
+        provider: Provider,
+        sleep: Callable[[float], None] = time.sleep,
+    ) -> None:
+        self._files, self._exchange, self._provider, self._sleep = files, exchange, provider, sleep
+        self._threads: dict[str, threading.Thread] = {}
+        self._deciding = threading.Lock()  # Two peers may die together.
+        for outdated in files.run_dir.glob(f"{_ALIVE}*"):
+            outdated.unlink()
+
+    def follow_view(self) -> None:
+        self._threads = {uuid: thread for uuid, thread in self._threads.items() if thread.is_alive()}
+        for peer in self._others() if self._files.running_server() else ():
+            if peer.uuid not in self._threads and peers.ADDRESS.fullmatch(peer.address):
+                self._threads[peer.uuid] = threading.Thread(target=self._follow, args=[peer], daemon=True)
+                self._threads[peer.uuid].start()
+
+    def _others(self) -> list[Peer]:
+        return [peer for peer in self._files.view() if peer.name != self._files.name]
+
+    def _follow(self, peer: Peer) -> None:
+        if self.await_closed(peer) and self.has_exited(peer):
+            self.evict(peer)
+        self._sleep(5)  # before the next attempt, since the peer may refuse the lifeline
+
+    def await_closed(self, peer: Peer, port: int = peers.PORT) -> bool:
+        """Rule 1. Return True only if the peer has closed a lifeline on which it had proved its name."""
+        request = self._exchange.request("watch")
+        try:
+            with socket.create_connection((peer.address, port), timeout=20) as lifeline:
+                lifeline.sendall(request.line)
+                with lifeline.makefile("rb", buffering=0) as reply:
+                    line, signature = reply.readline(peers.MAX_LINE), reply.readline(65)
+                is_peer = self._exchange.answer(request, line, signature).get("member") == peer.name
+                return is_peer and self._await_end(lifeline, peer)
+        except OSError:
+            return False
+        finally:
+            self._files.flag(_ALIVE + peer.uuid, is_set=False)
+
+    def _await_end(self, lifeline: socket.socket, peer: Peer) -> bool:
+        """Each heartbeat is a line with the peer's phase."""
+        files, silences, run = self._files, 0, self._files.running_server()
+        lifeline.settimeout(_SILENT_SECONDS)
+        while run and files.running_server() == run and peer in files.view() and silences < _MAX_SILENCES:
+            try:
+                if not (phases := lifeline.recv(peers.MAX_LINE)):
+                    return True
+                silences = 0
+            except TimeoutError:
+                phases, silences = b"", silences + 1
+            except ConnectionResetError:
+                return True
+            files.flag(_ALIVE + peer.uuid, is_set=phases.split()[-1:] == [b"primary"])
+        return False
+
+    def has_exited(self, peer: Peer, knock: Callable[[str], Knock] = knock) -> bool:
+        """Rule 2. The process that held the lifeline may have been killed alone."""
+        knocks: list[Knock] = []
+        while len(knocks) < _KNOCKS:
+            knocks.append(knock(peer.address))
+            if is_closed(knocks):
+                return True
+            if knocks[-1] is Knock.OTHER:
+                self._sleep(0.1)
+        return False
+
+    def evict(self, peer: Peer) -> None:
+        """The entry in Galera's list has taken effect once it is set, and is removed at once (rule 5).
+
+        Galera drops a join message that follows another within 0.1 s, as the decisive one does here, and
+        repeats it only after a period (join_rate_limit in evs_proto.cpp). So that is short for a second.
+        """
+        files, period = self._files, self._files.provider_option(_PERIOD)
+        with self._deciding:
+            others = [other.uuid for other in self._others()]
+            alive = [uuid for uuid in others if files.has(_ALIVE + uuid)]
+            if files.phase() != "primary" or not may_evict(
+                peer.uuid, others, alive=alive, last_evicted=files.read(_EVICTED)
+            ):
+                return
+            files.write(_EVICTED, peer.uuid)
+        if self._provider.set(("evs.evict", peer.uuid), ("evs.evict", ""), (_PERIOD, "PT0.1S")):
+            Reports(files).say(f"Evicted {peer.name}, whose server has exited")
+        self._sleep(1)
+        self._provider.set((_PERIOD, period))
+
+    def clear_list(self, is_needed: threading.Event) -> None:
+        """Rule 5. An entry spreads to every member that takes part in the new view."""
+        is_needed.wait()
+        is_needed.clear()
+        self._provider.set(("evs.evict", ""))

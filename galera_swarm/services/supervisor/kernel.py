@@ -1,0 +1,70 @@
+"""Reads the kernel's counters of the server's threads and of its disk."""
+
+import os
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+from galera_swarm.services.supervisor.counters import Disk, Thread
+
+#: 0CEA is port 3306, and 0A is the state LISTEN.
+_LISTENS = re.compile(rb":0CEA 0+:0000 0A ")
+
+
+def read(path: str) -> bytes:
+    """Return a file of the kernel, or nothing if it lacks that file or the process has ended."""
+    try:
+        with open(path, "rb", buffering=0) as file:
+            return file.read()
+    except (FileNotFoundError, ProcessLookupError, PermissionError):
+        return b""
+
+
+def stat_fields(process: str) -> list[bytes]:
+    """Return the fields of a process or thread from its state on. Its name may contain spaces."""
+    return read(f"{process}/stat").rpartition(b")")[2].split()
+
+
+@dataclass(frozen=True)
+class Kernel:
+    data_dir: Path
+    proc: str = "/proc"
+    block: str = "/sys/block"
+
+    def server_listens(self) -> bool:
+        return bool(_LISTENS.search(read(f"{self.proc}/net/tcp")))
+
+    def ticks(self, pid: str) -> int:
+        """Return the CPU time of a process, in hundredths of a second."""
+        return sum(map(int, stat_fields(f"{self.proc}/{pid or '-'}")[11:13]))
+
+    def threads(self, pid: str, ids: Iterable[int] = ()) -> dict[int, Thread]:
+        """Return those threads of a process that exist, or all."""
+        tasks, found = f"{self.proc}/{pid or '-'}/task", {}
+        for thread in ids or (int(task.name) for task in Path(tasks).glob("*")):
+            if fields := stat_fields(f"{tasks}/{thread}"):
+                scheduled = [int(number) for number in read(f"{tasks}/{thread}/schedstat").split()]
+                found[thread] = Thread(fields[0].decode(), *scheduled[::2])
+        return found
+
+    def disk(self) -> Disk:
+        """ZFS and NFS have no row in diskstats, so all disks together stand in for them.
+
+        Btrfs has no real device number, so the name is matched too. On LUKS or LVM, the mount shows the
+        mapper's name, and the counters the kernel's (dm-0).
+        """
+        mounts = [line.split() for line in read(f"{self.proc}/self/mountinfo").splitlines()]
+        own = [mount for mount in mounts if mount[4] == os.fsencode(self.data_dir)][-1:]
+        names = {name for mount in own for name in (mount[2], mount[-2].rpartition(b"/")[2])}
+        rows = [line.split() for line in read(f"{self.proc}/diskstats").splitlines()]
+        rows = [row for row in rows if names & self._names(row)][:1] or rows
+        return Disk(*(sum(int(row[column]) for row in rows) for column in (3, 7, 11)))
+
+    def _names(self, row: list[bytes]) -> set[bytes]:
+        mapped = read(f"{self.block}/{row[2].decode()}/dm/name").strip() if row[2].startswith(b"dm-") else b""
+        return {b"%b:%b" % (row[0], row[1]), row[2], mapped or row[2]}
+
+    def free_kib(self) -> int:
+        space = os.statvfs(self.data_dir)
+        return space.f_bavail * space.f_frsize >> 10

@@ -1,0 +1,1 @@
+"""Polls the server, for the health checks and for the detection of stalls."""

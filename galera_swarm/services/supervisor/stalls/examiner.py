@@ -1,0 +1,219 @@
+"""Examines a server whose position does not advance, and acts on a stall. `rules.py` decides."""
+
+import os
+import random
+import signal
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+
+from galera_swarm.services.supervisor import counters
+from galera_swarm.services.supervisor.kernel import Kernel
+from galera_swarm.services.supervisor.member import Answer
+from galera_swarm.services.supervisor.polling.answers import Flow
+from galera_swarm.services.supervisor.polling.poller import Poller
+from galera_swarm.services.supervisor.reports import Reports
+from galera_swarm.services.supervisor.run_files import LOCKED, RELAXED, STALLED, WRITER, RunFiles, first_line
+from galera_swarm.services.supervisor.stalls import rules
+from galera_swarm.services.supervisor.stalls.activity import LEAST_KIB, Cause
+from galera_swarm.services.supervisor.stalls.rules import SAMPLE_SECONDS, Action, Sample, Stall, Step
+from galera_swarm.services.supervisor.stalls.sampler import Sampler
+from galera_swarm.services.supervisor.stalls.server import StalledServer
+from galera_swarm.services.supervisor.stalls.survey import (
+    Exit,
+    Survey,
+    choose_exit,
+    pauses_all_others,
+    survey,
+)
+
+_SAMPLES_OF_HUNG_DISK = 20
+#: Peers see this file as `leaving`, and the entrypoint counts it (supervision/backoff.sh).
+_LEAVING = "left_stalled"
+_EXPLANATIONS = {
+    Cause.UNKNOWN: "its applier threads hang",
+    Cause.DISK_FULL: "its disk is full",
+    Cause.DISK: "its disk does not complete requests",
+    Cause.LOCK: "a session on it holds a lock (LOCK TABLES, FLUSH TABLES)",
+    Cause.PAUSED: "a backup, an SST or FLUSH TABLES WITH READ LOCK has paused it",
+}
+
+
+@dataclass(kw_only=True)
+class Examiner:
+    """Has its own thread. patience: the idle samples after which the member leaves the pool."""
+
+    files: RunFiles
+    poller: Poller
+    server: StalledServer
+    kernel: Kernel
+    ask_peers: Callable[[], Sequence[Answer]]
+    sleep: Callable[[float], None]
+    patience: int
+    kill: Callable[[int, int], None] = os.kill
+
+    def __post_init__(self) -> None:
+        """An earlier supervisor may have ended during an examination."""
+        self._reports, self._recorded = Reports(self.files), self.files.read(STALLED)
+
+    def turn(self) -> None:
+        """Wait for a poll. Nothing else happens while transactions are applied, or none arrive."""
+        self.poller.has_progress.wait()
+        progress = self.poller.progress
+        try:
+            if progress.has_caught_up and self.files.has(RELAXED):
+                self.server.restore_flow_control()
+            elif progress.is_stuck:
+                self._examine(Sampler(self.files, self.server, self.kernel, progress.position))
+        finally:
+            self.poller.has_progress.clear()
+            self.server.close()
+            if progress.is_stuck or not self.files.has(STALLED):
+                self._clear()
+            if not self.files.has("step_down"):
+                self.files.flag(_LEAVING, is_set=False)
+
+    def check_space(self) -> None:
+        """Galera counts a transaction only once it is in the gcache, so a full member shows no backlog."""
+        if self.kernel.free_kib() < LEAST_KIB:
+            self.poller.idle_backlog = None
+
+    def _examine(self, sampler: Sampler) -> None:
+        self._sampler, self._position = sampler, sampler.status.position
+        stall = Stall(patience=self.patience, was_writer=self.files.has(WRITER))
+        if not self._stands_still():
+            return
+        if self.poller.progress.flow is Flow.MUTE:
+            if self._leave_hung_disk():
+                return
+            self._clear()
+            if not pauses_all_others(self._survey()):
+                self.sleep(1)
+                return
+        if baseline := self._sample(stall):
+            stall = replace(rules.count(stall, baseline), idle=0)
+        while self._stands_still_after_pause():
+            sample = self._sample(stall)
+            if not sample:
+                if self._leave_hung_disk():
+                    return
+            elif self._stands_still():
+                stall = rules.count(stall, sample)
+                found = self._survey() if rules.needs_survey(stall, sample) else None
+                stall, action = rules.decide(stall, sample, found)
+                if not self._act(action, stall, sample):
+                    return
+
+    def _sample(self, stall: Stall) -> Sample | None:
+        self._backlog = self.poller.progress.backlog
+        sample = self._sampler.take(self.poller.progress.flow, is_behind=stall.is_behind)
+        if sample and sample.sessions.cause is Cause.LOCK and self._stands_still():
+            self.server.relax_flow_control()
+        return sample
+
+    def _stands_still(self) -> bool:
+        is_unchanged = self.poller.progress.position == self._sampler.status.position == self._position
+        return is_unchanged and self.poller.is_current() and self.files.has_quorum()
+
+    def _stands_still_after_pause(self) -> bool:
+        self.sleep(SAMPLE_SECONDS)
+        return self._stands_still()
+
+    def _survey(self) -> Survey:
+        """The volume has the view as UUID SEQNO NAMES."""
+        own_view = dict(
+            zip(
+                ("uuid", "view_seqno", "view"), first_line(self.files.keep_dir / "view").split(), strict=False
+            )
+        )
+        return survey(self.files.name, own_view, self.poller.progress.position, self.ask_peers())
+
+    def _act(self, action: Action, stall: Stall, sample: Sample) -> bool:
+        """Return whether the examination goes on."""
+        if action.status:
+            if not action.is_tolerated:
+                self.files.flag(LOCKED, is_set=False)
+            elif not self.files.has(LOCKED):
+                self.files.write(LOCKED, "yes" if stall.was_writer else "")
+            self._record(action.status, action.cause)
+        match action.step:
+            case Step.CLEAR:
+                self._clear()
+            case Step.END_IN_STEP:
+                self.poller.idle_backlog = self._backlog
+            case Step.CLOSE_SESSIONS:
+                reason = f"because {action.limit}" if action.limit else "to unblock the cluster"
+                self._record_incident(action.cause, f"Closed this member's client sessions {reason}")
+                self.server.close_sessions()
+            case Step.RESTART:
+                return not self._restart(action.cause, is_deadlocked=sample.is_deadlocked)
+        return action.step not in (Step.END, Step.END_IN_STEP)
+
+    def _leave_hung_disk(self) -> bool:
+        """Leave if the disk hangs and the other members go on, and return whether this member has left.
+
+        Such a disk soon blocks the server's status queries too, so only the kernel's counters can show it: a
+        thread does not wake up, and no write completes.
+        """
+        pid, samples = self.files.read("server_pid"), 0
+        blocked, writes = counters.waiting_for_disk(self.kernel.threads(pid)), None
+        while blocked:
+            self.sleep(SAMPLE_SECONDS)
+            blocked = counters.still_waiting(blocked, self.kernel.threads(pid, blocked))
+            before, writes = writes, self.kernel.disk().writes
+            if not blocked or before not in (None, writes):
+                break
+            samples += 1
+            if samples >= _SAMPLES_OF_HUNG_DISK and (found := self._survey()).is_behind and found.applying:
+                self.files.flag(LOCKED, is_set=False)
+                self._record(503, Cause.DISK)
+                # A donor may still be sending.
+                if self.files.read("status").startswith("synced") and self._restart(Cause.DISK):
+                    return True
+        return False
+
+    def _restart(self, cause: Cause, *, is_deadlocked: bool = False) -> bool:
+        """Kill the server if this member may leave, and return whether it has.
+
+        A server stuck inside the commit order cannot shut down. Its commits are in the redo log, and IST
+        brings the rest. Each member announces its intent before it asks its peers, so of any two, at least
+        one sees the other and retries later.
+        """
+        files = self.files
+        files.flag(_LEAVING, is_set=True)
+        way = choose_exit(self._survey(), is_deadlocked=is_deadlocked)
+        if (
+            way is Exit.STAY
+            or not self._stands_still()
+            or (way is Exit.GIVE_UP_WEIGHT and not self.server.give_up_weight())
+        ):
+            files.flag(_LEAVING, is_set=False)
+            self.sleep(random.uniform(0, 0.5))  # noqa: S311 -- no secret
+            return False
+        self._record_incident(cause, "Restarted this member's server to unblock the cluster")
+        files.step_down()
+        self.kill(int(files.read("server_pid")), signal.SIGKILL)
+        return True
+
+    def _record(self, status: int, cause: Cause) -> None:
+        if self._recorded == f"{status} {cause}":
+            return
+        self._recorded = f"{status} {cause}"
+        self.files.write(STALLED, self._recorded)
+        position, free_kib = "-" if self._position is None else self._position, self.kernel.free_kib()
+        room = f"; the data volume has only {free_kib} KiB left" if free_kib < rules.LOW_KIB else ""
+        text = f"This member stopped applying transactions at seqno {position} because {_EXPLANATIONS[cause]}"
+        self._reports.set_reason(cause, text + room)
+
+    def _record_incident(self, cause: Cause, remedy: str) -> None:
+        self._reports.record_incident(
+            cause, f"{remedy}. It had stopped applying transactions because {_EXPLANATIONS[cause]}"
+        )
+
+    def _clear(self) -> None:
+        if not self._recorded:
+            return
+        self._recorded = ""
+        for name in (STALLED, LOCKED):
+            self.files.flag(name, is_set=False)
+        if self.files.has_quorum():
+            self._reports.clear_reason("applying", "This member applies transactions again")

@@ -1,0 +1,1 @@
+"""Tests of lifelines and evictions."""

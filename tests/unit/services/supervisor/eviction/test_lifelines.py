@@ -1,0 +1,180 @@
+"""When a member may evict a peer. tests/e2e/galera_service/test_eviction.py shows the effect on Galera."""
+
+import os
+import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from galera_swarm.services.supervisor.eviction.lifelines import Lifelines, knock
+from galera_swarm.services.supervisor.eviction.rules import Knock
+from galera_swarm.services.supervisor.member import Peer
+from galera_swarm.services.supervisor.peers import Exchange
+from galera_swarm.services.supervisor.provider import Provider
+from galera_swarm.services.supervisor.sql import SqlError
+from tests.unit.services.galera.shell import FakePeers
+from tests.unit.services.supervisor.fakes import FakeMember, FakeSession
+from tests.unit.services.supervisor.shell_peer import serving
+
+
+def peer(letter):
+    """Member m2 is a."""
+    return Peer(
+        f"0000000{letter}-e5b1-11f1-8e0a-3f2f5b1c7d11",
+        "m2" if letter == "a" else f"galera-{letter}",
+        "127.0.0.1",
+    )
+
+
+class FakeSurvivor:
+    def __init__(self, root, members="abc", alive="c", options="", **notes):
+        view = ",".join(f"{each.uuid}/{each.name}/{each.address}:3306" for each in map(peer, members))
+        self.files = FakeMember(
+            root,
+            view_now=f"history {view}",
+            exchange_token="token",
+            epoch="01",
+            server_pid=str(os.getpid()),
+            **notes,
+        ).files
+        (root / "my.cnf").write_text(
+            f'wsrep_provider_options="a=1;evs.join_retrans_period=PT0.3S;{options}"\n'
+        )
+        self.session = FakeSession()
+        self.lifelines = Lifelines(
+            self.files, Exchange(self.files, "test"), Provider(lambda: self.session), lambda _: None
+        )
+        for letter in alive:
+            self.files.flag(f"lifeline-{peer(letter).uuid}", is_set=True)
+
+
+@pytest.mark.parametrize(
+    ("members", "alive", "evicted", "status", "allowed"),
+    [
+        pytest.param("abc", "c", "", "synced yes", True, id="one of three"),
+        pytest.param("abc", "c", "", "donor yes", True, id="by a donor"),
+        pytest.param("abcde", "cde", "", "synced yes", True, id="one of five"),
+        pytest.param("abcd", "cd", "e", "synced yes", True, id="the second, after a new view"),
+        pytest.param("abcde", "cde", "e", "synced yes", False, id="the second in one view"),
+        pytest.param("abc", "c", "b", "synced yes", False, id="repeated"),
+        pytest.param("acd", "cd", "", "synced yes", False, id="late"),
+        pytest.param("ab", "", "", "synced yes", False, id="one of two"),
+        pytest.param("abcde", "cd", "", "synced yes", False, id="beside a member without a lifeline"),
+        pytest.param("abc", "c", "", "connected no", False, id="without quorum"),
+    ],
+)
+def test_the_rules(tmp_path, members, alive, evicted, status, allowed):
+    survivor = FakeSurvivor(
+        tmp_path, members, alive, evicted=evicted and peer(evicted).uuid, status=f"{status} u"
+    )
+    survivor.lifelines.evict(peer("b"))
+    assert bool(survivor.session.matching(f"evs.evict={peer('b').uuid}")) == allowed
+
+
+def test_of_two_that_die_together_only_one_is_evicted(tmp_path):
+    survivor = FakeSurvivor(tmp_path, "abcde", "bcde")
+    for letter in "bc":
+        survivor.lifelines.evict(peer(letter))
+    assert len(survivor.session.matching("evs.evict=0")) == 1
+
+
+def test_a_new_supervisor_has_no_lifelines(tmp_path):
+    FakeSurvivor(tmp_path)
+    survivor = FakeSurvivor(tmp_path, alive="")
+    survivor.lifelines.evict(peer("b"))
+    assert survivor.session.statements == []
+
+
+@pytest.mark.parametrize(("chosen", "period"), [("", "PT0.3S"), ("evs.join_retrans_period=PT1S;", "PT1S")])
+def test_an_eviction_clears_the_list_and_restores_the_members_own_period(tmp_path, chosen, period):
+    survivor = FakeSurvivor(tmp_path, options=chosen)
+    survivor.lifelines.evict(peer("b"))
+    assert [statement.split("'")[1] for statement in survivor.session.statements] == [
+        f"evs.evict={peer('b').uuid}",
+        "evs.evict=",
+        "evs.join_retrans_period=PT0.1S",
+        f"evs.join_retrans_period={period}",
+    ]
+
+
+def test_with_the_plugin_each_option_is_a_variable(tmp_path):
+    survivor = FakeSurvivor(tmp_path)
+    survivor.session.replies["wsrep_provider_options"] = SqlError(1238, "read only variable")
+    survivor.lifelines.evict(peer("b"))
+    assert [
+        statement.partition("provider_evs_")[2] for statement in survivor.session.matching("provider_evs")
+    ] == [
+        f"evict = '{peer('b').uuid}'",
+        "evict = ''",
+        "join_retrans_period = 0.1",
+        "join_retrans_period = 0.3",
+    ]
+
+
+def test_another_members_entry_is_cleared(tmp_path):
+    survivor, is_needed = FakeSurvivor(tmp_path), threading.Event()
+    is_needed.set()
+    survivor.lifelines.clear_list(is_needed)
+    assert survivor.session.statements == ["SET GLOBAL wsrep_provider_options = 'evs.evict='"]
+    assert not is_needed.is_set()
+
+
+@pytest.mark.parametrize(
+    ("knocks", "has_exited"),
+    [
+        pytest.param([Knock.REFUSED], True, id="the process is gone"),
+        pytest.param([Knock.OTHER, Knock.OTHER, Knock.REFUSED], True, id="the process is still exiting"),
+        pytest.param([Knock.TIMED_OUT, Knock.TIMED_OUT], True, id="the container is gone"),
+        pytest.param([], False, id="the server runs"),
+        pytest.param([Knock.TIMED_OUT, Knock.OTHER, Knock.TIMED_OUT], False, id="lost packets"),
+    ],
+)
+def test_when_galeras_port_counts_as_closed(tmp_path, knocks, has_exited):
+    outcomes = iter(knocks)
+    assert (
+        FakeSurvivor(tmp_path).lifelines.has_exited(peer("b"), lambda _: next(outcomes, Knock.OTHER))
+        == has_exited
+    )
+
+
+def test_only_the_peers_refusal_counts_as_one(monkeypatch):
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        port = listener.getsockname()[1]
+        assert knock("127.0.0.1", port) is Knock.OTHER
+    assert knock("127.0.0.1", port) is Knock.REFUSED
+
+    def fail(*_, **__):
+        raise OSError(24, "Too many open files")
+
+    monkeypatch.setattr(socket, "create_connection", fail)
+    assert knock("127.0.0.1", port) is Knock.OTHER
+
+
+@pytest.mark.parametrize(
+    ("name", "token", "counts"),
+    [("galera-b", "token", True), ("galera-c", "token", False), ("galera-b", "another", False)],
+)
+def test_a_closed_lifeline_counts_only_after_the_peer_has_signed_its_name(tmp_path, name, token, counts):
+    """The peer's server has already exited, so the peer answers, and closes the lifeline."""
+    other = FakePeers(tmp_path).member(name, "10.0.0.2")
+    (other.run_dir / "exchange_token").write_text(token)
+    os.mkfifo(other.run_dir / "server_alive")
+    with serving(other) as port:
+        assert FakeSurvivor(tmp_path).lifelines.await_closed(peer("b"), port) == counts
+
+
+def test_a_lifeline_counts_while_its_peer_is_primary(tmp_path, monkeypatch):
+    survivor, other = FakeSurvivor(tmp_path), FakePeers(tmp_path).member("galera-b", "10.0.0.2")
+    (other.run_dir / "phase").write_text("primary\n")
+    os.mkfifo(other.run_dir / "server_alive")
+    flag, is_alive = survivor.files.flag, threading.Event()
+    monkeypatch.setattr(
+        survivor.files, "flag", lambda name, is_set: (flag(name, is_set=is_set), is_set and is_alive.set())
+    )
+    with serving(other) as port, ThreadPoolExecutor() as pool:
+        with open(other.run_dir / "server_alive", "rb+", buffering=0):
+            ended = pool.submit(survivor.lifelines.await_closed, peer("b"), port)
+            assert is_alive.wait(20)
+        assert ended.result(20)
+    assert not survivor.files.has(f"lifeline-{peer('b').uuid}")

@@ -1,0 +1,252 @@
+"""What the polls conclude, also when the server is desynced, overloaded or behind, or refuses our login."""
+
+import os
+import select
+
+import pytest
+
+from galera_swarm.services.supervisor.polling.answers import Flow
+from galera_swarm.services.supervisor.sql import SqlError
+from tests.unit.services.supervisor.polling.fake_server import (
+    DONOR,
+    EXPIRED,
+    FULL,
+    JOINED,
+    LATE,
+    SYNCED,
+    FakeServer,
+)
+
+READ_ONLY, DESYNCED = SYNCED | {"read_only": "ON"}, DONOR | {"wsrep_desync": "ON"}
+GONE = SqlError(2003, "Can't connect")
+
+
+@pytest.mark.parametrize(
+    ("answer", "result"),
+    [
+        (SYNCED, "yes Synced"),
+        (DONOR, "yes Donor, not blocking"),
+        (JOINED, "no no answer over SQL yet"),
+        (SYNCED | {"wsrep_local_state": "1"}, "no local state 1"),
+        (
+            SYNCED | {"wsrep_cluster_status": "non-Primary", "wsrep_ready": "OFF"},
+            "no cluster status non-Primary",
+        ),
+        (SYNCED | {"wsrep_ready": "OFF"}, "no not ready"),
+        (FULL, "yes full of clients"),
+        (GONE, """no no answer over SQL: (2003, "Can't connect")"""),
+        (LATE, "no no answer over SQL"),
+    ],
+)
+def test_the_first_poll(tmp_path, answer, result):
+    server = FakeServer(tmp_path, last="")
+    server.listens = False
+    assert server.poll(answer) == result
+
+
+@pytest.mark.parametrize(
+    ("is_single", "file", "result"),
+    [(False, "other", "no read only"), (False, "read-only", "yes Synced"), (True, "other", "yes Synced")],
+)
+def test_a_read_only_member_serves_in_a_standby_or_beside_a_single_writer(tmp_path, is_single, file, result):
+    (tmp_path / file).touch()
+    assert FakeServer(tmp_path, has_single_writer=is_single).poll(READ_ONLY) == result
+
+
+@pytest.mark.parametrize("begins", [True, False])
+def test_a_member_serves_while_a_standby_ends_or_begins(tmp_path, begins):
+    server = FakeServer(tmp_path)
+    server.files.flag("read-only", is_set=not begins)
+    assert server.poll(lambda _: server.files.flag("read-only", is_set=begins) or READ_ONLY) == "yes Synced"
+
+
+def test_only_a_changed_result_wakes_the_role(tmp_path):
+    server, woken = FakeServer(tmp_path, last=""), []
+    news = server.open_news()
+    for answer in (SYNCED, SYNCED, READ_ONLY):
+        server.poll(answer)
+        woken.append(bool(select.select([news], [], [], 0)[0] and os.read(news, 64)))
+    os.close(news)
+    assert woken == [True, False, True]
+
+
+@pytest.mark.parametrize(
+    ("last", "answers", "healths"),
+    [
+        ("yes Synced", [LATE, LATE], ["yes", "no"]),
+        ("yes Synced", [LATE, SYNCED, LATE], ["yes", "yes", "yes"]),
+        ("no read only", [LATE, LATE], ["no", "no"]),
+        ("yes Synced", [GONE], ["no"]),
+        ("yes Synced", [FULL] * 3, ["yes"] * 3),
+        ("yes full of clients", [LATE, LATE], ["yes", "no"]),
+        ("no read only", [FULL], ["no"]),
+    ],
+)
+def test_one_late_poll_is_tolerated_and_a_full_member_is_healthy(tmp_path, last, answers, healths):
+    server = FakeServer(tmp_path, last)
+    server.listens = False
+    assert server.healths(answers) == healths
+
+
+@pytest.mark.parametrize(
+    ("last", "answer", "others", "health"),
+    [
+        ("yes", DESYNCED, [503, 200], "no"),
+        ("yes", DESYNCED, [503, 503], "spare"),
+        ("spare", DESYNCED, [203, 0], "spare"),
+        ("spare", DESYNCED, [203, 200], "no"),
+        ("no", DESYNCED, [503, 404], "spare"),
+        ("no", DESYNCED, [503, 203], "no"),
+        ("no", DESYNCED, [503, 0], "no"),
+        ("yes", DESYNCED | {"read_only": "ON"}, [503], "no"),
+        ("yes", DESYNCED | {"wsrep_reject_queries": "ALL"}, [503], "no"),
+        ("yes", DESYNCED | {"wsrep_cluster_status": "non-Primary"}, [503], "no"),
+        ("yes", EXPIRED, [200], "spare"),
+        ("no", EXPIRED, [503], "no"),
+        ("no no answer over SQL", EXPIRED, [503], "spare"),
+    ],
+)
+def test_a_doubtful_member_serves_as_a_last_resort(tmp_path, last, answer, others, health):
+    server = FakeServer(tmp_path, f"{last} earlier")
+    server.others = others
+    assert server.healths([answer]) == [health]
+
+
+def test_a_healthy_member_asks_no_other(tmp_path):
+    server = FakeServer(tmp_path)
+    server.healths([SYNCED, DONOR, LATE, FULL])
+    assert server.asked == 0
+
+
+@pytest.mark.parametrize(
+    ("ticks", "other", "healths"),
+    [(0, 200, ["yes", "no"]), (90, 200, ["yes"] * 20 + ["no"]), (90, 503, ["yes"] * 20 + ["spare"])],
+)
+def test_late_polls_are_tolerated_while_the_server_works(tmp_path, ticks, other, healths):
+    server = FakeServer(tmp_path)
+    server.ticks_per_poll, server.others = ticks, [other]
+    assert server.healths([LATE] * len(healths)) == healths
+
+
+def test_a_donor_gets_no_new_clients_while_its_queue_stays_long(tmp_path):
+    answers = [DONOR | {"wsrep_local_recv_queue": str(queue)} for queue in [5000] * 11 + [3]]
+    assert FakeServer(tmp_path).healths(answers) == ["yes"] * 9 + ["behind"] * 2 + ["yes"]
+
+
+def test_a_writer_that_a_dump_has_locked_is_not_behind(tmp_path):
+    (tmp_path / "writer").touch()
+    assert FakeServer(tmp_path).healths([DONOR | {"wsrep_local_recv_queue": "5000"}] * 12) == ["yes"] * 12
+
+
+@pytest.mark.parametrize(("others", "last"), [([203, 200], "no"), ([203, 503], "spare")])
+def test_a_member_without_a_login_yields_to_one_that_has_one(tmp_path, others, last):
+    server = FakeServer(tmp_path)
+    server.others = others
+    assert server.healths([EXPIRED] * 21) == ["spare"] * 20 + [last]
+
+
+def test_it_returns_when_that_member_goes(tmp_path):
+    server = FakeServer(tmp_path)
+    assert server.healths([EXPIRED] * 21)[-1] == "no"
+    server.others = [503]
+    assert server.poll() == "spare login refused"
+
+
+def test_a_member_that_catches_up_after_a_lock_keeps_its_sessions(tmp_path):
+    assert FakeServer(tmp_path).healths([JOINED] * 11 + [SYNCED]) == ["yes"] * 9 + ["behind"] * 2 + ["yes"]
+
+
+@pytest.mark.parametrize(
+    ("answers", "file"),
+    [([DONOR], "other"), ([SYNCED], "relaxed"), ([SYNCED] * 2, "other")],
+    ids=["global", "table", "DDL"],
+)
+@pytest.mark.parametrize(
+    ("log", "health"),
+    [
+        ("", "yes"),
+        ("Shifting SYNCED -> OPEN", "no"),
+        ("Shifting SYNCED -> OPEN\nShifting OPEN -> PRIMARY", "no"),
+        ("Shifting SYNCED -> OPEN\nRestored state OPEN -> SYNCED", "yes"),
+    ],
+    ids=["truncated", "cut off", "back, but behind", "back"],
+)
+def test_a_locked_member_learns_from_its_log_that_it_was_cut_off(tmp_path, answers, file, log, health):
+    (tmp_path / file).touch()
+    (tmp_path / "mariadbd.log").write_text(f"{log} (TO: 7)\n")
+    assert FakeServer(tmp_path).healths(answers)[-1] == health
+
+
+@pytest.mark.parametrize(
+    ("polls", "stuck"),
+    [
+        ("10:13 10:13 10:13 10:13", 0),
+        ("10:13 11:14 11:14 11:14 12:15", 0),
+        ("10:19 11:25 12:29 13:33", 0),
+        ("10:13 10:14 11:14 11:14", 0),
+        ("10:13 10:14 10:14", 1),
+        ("10:13 -", 1),
+    ],
+    ids=["idle", "few writes", "behind and moving", "one in flight", "one is not applied", "no answer"],
+)
+def test_only_a_transaction_that_waits_for_two_polls_is_examined(tmp_path, polls, stuck):
+    server, found = FakeServer(tmp_path), 0
+    server.poller.idle_backlog = 3
+    for poll in polls.split():
+        position, _, received = poll.partition(":")
+        server.poll(
+            SYNCED | {"wsrep_last_committed": position, "wsrep_received": received} if received else LATE
+        )
+        found += server.poller.progress.is_stuck
+    assert found == stuck
+
+
+@pytest.mark.parametrize(
+    ("second", "has_caught_up"),
+    [
+        (SYNCED | {"wsrep_last_committed": "11"}, True),
+        (SYNCED | {"wsrep_last_committed": "11", "wsrep_local_recv_queue": "10"}, False),
+        (SYNCED, False),
+        (LATE, False),
+    ],
+)
+def test_when_flow_control_may_be_restored(tmp_path, second, has_caught_up):
+    server = FakeServer(tmp_path)
+    server.healths([SYNCED, second])
+    assert server.poller.progress.has_caught_up == has_caught_up
+
+
+def test_a_stall_is_withdrawn_when_the_position_advances(tmp_path):
+    server = FakeServer(tmp_path)
+    server.member.note(stalled="404 stalled")
+    server.healths([SYNCED, LATE, SYNCED])
+    assert server.files.has("stalled")
+    server.poll(SYNCED | {"wsrep_last_committed": "11"})
+    assert not server.files.has("stalled")
+
+
+def test_a_server_that_does_not_answer_keeps_its_position(tmp_path):
+    server = FakeServer(tmp_path)
+    server.healths([SYNCED | {"wsrep_flow_control_active": "true"}])
+    assert server.poller.progress.flow is Flow.PAUSED
+    server.poll(LATE)
+    assert server.files.read("progress").split()[1:] == ["10", "mute"]
+
+
+@pytest.mark.parametrize(("listed", "is_set"), [("", False), ("a-uuid", True)])
+def test_an_evicted_member_is_noticed(tmp_path, listed, is_set):
+    server = FakeServer(tmp_path)
+    server.poll(SYNCED | {"wsrep_evs_evict_list": listed})
+    assert server.poller.has_evicted.is_set() == is_set
+
+
+def test_a_joiner_is_polled_at_once_when_it_is_synced_and_not_without_quorum(tmp_path):
+    server = FakeServer(tmp_path, last="")
+    server.member.note(status="joined yes u")
+    assert server.healths([JOINED, SYNCED]) == ["no", "no"], "the second poll is not due"
+    server.member.note(status="synced yes u")
+    assert server.poll() == "yes Synced"
+    server.member.note(status="connected no u")
+    assert server.poll(READ_ONLY) == "yes Synced"
+    assert not server.poller.is_current()
+    assert not any(connection.is_open for connection in server.connections)

@@ -1,0 +1,1 @@
+"""Tests of the detection and the end of stalls."""
