@@ -79,7 +79,7 @@ class Examiner:
 
     def _examine(self, sampler: Sampler) -> None:
         self._sampler, self._position = sampler, sampler.status.position
-        stall = Stall(patience=self.patience, was_writer=self.files.has(WRITER))
+        self._stall = Stall(patience=self.patience, was_writer=self.files.has(WRITER))
         if not self._stands_still():
             return
         if self.poller.progress.flow is Flow.MUTE:
@@ -89,23 +89,23 @@ class Examiner:
             if not pauses_all_others(self._survey()):
                 self.sleep(1)
                 return
-        if baseline := self._sample(stall):
-            stall = replace(rules.count(stall, baseline), idle=0)
+        if baseline := self._sample():
+            self._stall = replace(rules.count(self._stall, baseline), idle=0)
         while self._stands_still_after_pause():
-            sample = self._sample(stall)
+            sample = self._sample()
             if not sample:
                 if self._leave_hung_disk():
                     return
             elif self._stands_still():
-                stall = rules.count(stall, sample)
+                stall = rules.count(self._stall, sample)
                 found = self._survey() if rules.needs_survey(stall, sample) else None
-                stall, action = rules.decide(stall, sample, found)
-                if not self._act(action, stall, sample):
+                self._stall, action = rules.decide(stall, sample, found)
+                if not self._act(action, sample):
                     return
 
-    def _sample(self, stall: Stall) -> Sample | None:
+    def _sample(self) -> Sample | None:
         self._backlog = self.poller.progress.backlog
-        sample = self._sampler.take(self.poller.progress.flow, is_behind=stall.is_behind)
+        sample = self._sampler.take(self.poller.progress.flow, is_behind=self._stall.is_behind)
         if sample and sample.sessions.cause is Cause.LOCK and self._stands_still():
             self.server.relax_flow_control()
         return sample
@@ -127,13 +127,13 @@ class Examiner:
         )
         return survey(self.files.name, own_view, self.poller.progress.position, self.ask_peers())
 
-    def _act(self, action: Action, stall: Stall, sample: Sample) -> bool:
+    def _act(self, action: Action, sample: Sample) -> bool:
         """Return whether the examination goes on."""
         if action.status:
             if not action.is_tolerated:
                 self.files.flag(LOCKED, is_set=False)
             elif not self.files.has(LOCKED):
-                self.files.write(LOCKED, "yes" if stall.was_writer else "")
+                self.files.write(LOCKED, "yes" if self._stall.was_writer else "")
             self._record(action.status, action.cause)
         match action.step:
             case Step.CLEAR:
@@ -180,7 +180,9 @@ class Examiner:
         """
         files = self.files
         files.flag(_LEAVING, is_set=True)
-        way = choose_exit(self._survey(), is_deadlocked=is_deadlocked)
+        found = self._survey()
+        self._stall = replace(self._stall, is_behind=found.is_behind)
+        way = choose_exit(found, is_deadlocked=is_deadlocked)
         if (
             way is Exit.STAY
             or not self._stands_still()

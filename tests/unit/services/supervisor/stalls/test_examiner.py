@@ -130,6 +130,13 @@ def test_it_stays_if_its_position_advances_while_it_asks(tmp_path):
     assert stall.examine() == "2: 503 disk-full"
 
 
+def test_a_full_member_serves_reads_again_when_the_one_ahead_of_it_has_gone(tmp_path):
+    stall = FakeStall(tmp_path, FULL * 2, "pausing", ["applied=20 stalled=disk-full", STALLED])
+    ask = stall.ask_peers
+    stall.ask_peers = lambda: ask()[stall.step >= 3 :]
+    assert stall.examine() == "2: 503 disk-full, 4: 200 disk-full"
+
+
 def test_the_second_of_two_stalled_members_learns_from_a_peer_that_the_first_has_left(tmp_path):
     stall = FakeStall(tmp_path, FULL, "pausing", [AHEAD], has_left=",galera-2")
     assert stall.examine() == "2: 503 disk-full, 2: weight 0, 2: kill"
