@@ -239,7 +239,8 @@ MODULES = (
         "galera_service/donor",
         9,
         6,
-        f"{_members('transfer/donor', 'transfer/wsrep_sst', 'supervision/work')} {_supervisor('work')}",
+        f"{_members('transfer/donor', 'transfer/wsrep_sst', 'supervision/work')}"
+        f" {_supervisor('work', 'transfers/')}",
     ),
     Module(
         "galera_service/eviction",
@@ -264,9 +265,9 @@ MODULES = (
         "galera_service/lost_names",
         5,
         18,
-        f"{_members('peers/exchange')} services/load_balancer/discovery.lua",
+        f"{_members('peers/exchange')} {_supervisor('addresses')} services/load_balancer/discovery.lua",
     ),
-    Module("galera_service/member", 6, 9, "services/galera/"),
+    Module("galera_service/member", 6, 9, f"services/galera/ {_supervisor('watch')}"),
     Module(
         "galera_service/mixed_versions",
         3,
@@ -311,7 +312,7 @@ MODULES = (
         15,
         f"{_supervisor('memory', 'priority')} components/host/shell/thrashing.sh",
     ),
-    Module("galera_service/resources", 3, 15, _members("supervision/resources")),
+    Module("galera_service/resources", 3, 15, f"{_members('supervision/resources')} {_supervisor('tasks')}"),
     Module("galera_service/frameworks", 4, 32, "docs/how-to/connect.md tests/e2e/galera_service/frameworks/"),
     Module("galera_service/installers", 5, 40, "tests/e2e/galera_service/applications/"),
     Module("galera_service/tls", 5, 12, _members("server/tls", "transfer/wsrep_sst")),
@@ -328,7 +329,7 @@ MODULES = (
         "galera_service/writer",
         6,
         15,
-        f"services/supervisor/ {_members('peers/members', 'supervision/supervisor')} {_BALANCER}",
+        f"services/supervisor/ {_members('supervision/supervisor')} {_BALANCER}",
     ),
     Module(
         "galera_service/fail_open",

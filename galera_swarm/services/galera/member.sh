@@ -24,7 +24,7 @@ readonly crowded_file=$run_dir/crowded.cnf # services/supervisor/polling/client.
 # This file holds the count of consecutive failed SSTs and the time of the last (donor.sh).
 readonly sst_failures_file=$keep_dir/sst-failures
 readonly mark_file=$data_dir/galera-swarm-mark # state.sh describes this file.
-readonly health_port=9200 null_uuid=00000000-0000-0000-0000-000000000000
+readonly null_uuid=00000000-0000-0000-0000-000000000000
 readonly uuid_pattern='[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'
 
 # Returns 0 if every member but the writer is read-only (database.writers).

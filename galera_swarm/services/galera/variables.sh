@@ -69,12 +69,3 @@ declare failure
 declare declared_database
 # The PID of the shell that runs the temporary server. start_setup_server sets it.
 declare setup_pid
-
-# ---- The search for a second Primary component (split.sh). ----
-
-# The view that was last examined, and the addresses of its members. has_peer_outside_view sets them.
-declare cached_view view_addresses
-# The largest number of peers that a view of this server has had. is_peer_search_due sets it.
-declare max_peers_seen
-# The number of searches to leave out. has_peer_outside_view sets it, and is_peer_search_due counts it down.
-declare searches_to_skip

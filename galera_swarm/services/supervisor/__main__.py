@@ -9,9 +9,7 @@ import pwd
 import re
 import signal
 import sys
-import threading
 import time
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
@@ -22,18 +20,12 @@ from galera_swarm.services.supervisor import health_port, slow_log, sql
 from galera_swarm.services.supervisor.balancers import Balancers
 from galera_swarm.services.supervisor.drain import Drains
 from galera_swarm.services.supervisor.events import Events
-from galera_swarm.services.supervisor.eviction.lifelines import Lifelines
 from galera_swarm.services.supervisor.fallback import Fallback
-from galera_swarm.services.supervisor.kernel import Kernel
 from galera_swarm.services.supervisor.log import ErrorLog
 from galera_swarm.services.supervisor.memory_guard import GuardSession, MemoryGuard
 from galera_swarm.services.supervisor.memory_readings import MemoryReadings
 from galera_swarm.services.supervisor.metrics import metrics
-from galera_swarm.services.supervisor.peers import Exchange, Peers
-from galera_swarm.services.supervisor.polling.client import Client
-from galera_swarm.services.supervisor.polling.poller import Poller
 from galera_swarm.services.supervisor.priority import set_user_keeping_nice
-from galera_swarm.services.supervisor.provider import Provider
 from galera_swarm.services.supervisor.register import Register
 from galera_swarm.services.supervisor.repair import Repair
 from galera_swarm.services.supervisor.role import SOON, WriterRole
@@ -41,10 +33,10 @@ from galera_swarm.services.supervisor.routes import Routes
 from galera_swarm.services.supervisor.rules import Policy, Question
 from galera_swarm.services.supervisor.run_files import RunFiles, first_line
 from galera_swarm.services.supervisor.server import Server
-from galera_swarm.services.supervisor.stalls.examiner import Examiner
-from galera_swarm.services.supervisor.stalls.server import StalledServer
 from galera_swarm.services.supervisor.standby import Standby
+from galera_swarm.services.supervisor.tasks import repeat
 from galera_swarm.services.supervisor.trust import ProxyTrust
+from galera_swarm.services.supervisor.watch import watch_server
 from galera_swarm.services.supervisor.work import WorkReport
 from galera_swarm.services.supervisor.work_rules import SAMPLE_SECONDS
 
@@ -91,20 +83,18 @@ async def supervise(
         make_read_only=Fallback(connect(seconds=3)).make_read_only,
     )
 
-    _watch_server(files, str(socket), logins, policy)
-    _repeat("drain clients", drains.follow_stop_request, 0.2)
-    _repeat("drain clients for a backup", drains.follow_backup_request, 1)
-    _repeat(
-        "trust the load balancers", ProxyTrust(files, balancers, partial(connect, seconds=4)).update, 0.25
-    )
+    watch_server(files, str(socket), logins, transfer_dir, has_single_writer=policy.is_enforced)
+    repeat("drain clients", drains.follow_stop_request, 0.2)
+    repeat("drain clients for a backup", drains.follow_backup_request, 1)
+    repeat("trust the load balancers", ProxyTrust(files, balancers, partial(connect, seconds=4)).update, 0.25)
     if policy.is_enforced:
-        _repeat("follow a repair", Repair(files, connect(seconds=5), drains.close_readers).follow_orders, 1)
+        repeat("follow a repair", Repair(files, connect(seconds=5), drains.close_readers).follow_orders, 1)
     guard = GuardSession(sql.Session(str(socket), logins[-1:], seconds=10), connect(seconds=10))
-    _repeat("guard the memory", MemoryGuard(files, guard, MemoryReadings(), time.monotonic).watch, 0.2)
-    _repeat("report progress", WorkReport(files, transfer_dir).sample, SAMPLE_SECONDS)
+    repeat("guard the memory", MemoryGuard(files, guard, MemoryReadings(), time.monotonic).watch, 0.2)
+    repeat("report progress", WorkReport(files, transfer_dir).sample, SAMPLE_SECONDS)
     register = Register(sql.Session(str(socket), logins[:-1], seconds=20))
     events = Events(files, register, time.monotonic, has_single_writer=policy.is_enforced)
-    _repeat("coordinate the events", events.turn, 1)
+    repeat("coordinate the events", events.turn, 1)
     _follow_standby(files, role, socket, logins, options)
     _rotate_slow_log(files, connect(seconds=4))
     headers = {"Member": files.name, "Segment": environment.get("GALERA_SEGMENT", "")}
@@ -114,66 +104,20 @@ async def supervise(
         await _keep_role(role, files)
 
 
-def _watch_server(files: RunFiles, socket: str, logins: list[sql.Login], policy: Policy) -> None:
-    """Start the polls, and what depends on them."""
-    environment, kernel = os.environ, Kernel(files.data_dir)
-    *administrators, mysql = logins
-    client = Client(
-        files,
-        partial(sql.connect, socket, seconds=2),
-        [
-            sql.Login("galera_swarm_monitor", mysql.password),
-            *(each for each in administrators if each.on_socket),
-        ],
-        kernel.server_listens,
-        has_tls=bool(environment.get("GALERA_TLS_CLIENTS")),
-    )
-    poller = Poller(
-        files, client, kernel, health_port.ask_health, time.monotonic, has_single_writer=policy.is_enforced
-    )
-    _repeat("poll the server", poller.turn, 1)
-
-    def session_for_stall() -> sql.Session:
-        """The account mysql can log in only on the socket."""
-        on_extra_port = [each for each in administrators if not each.on_socket]
-        return sql.Session(
-            socket, on_extra_port if client.is_crowded() else [mysql, *on_extra_port], 1, as_bytes=True
-        )
-
-    provider, exchange = (
-        Provider(partial(sql.Session, socket, administrators, 2)),
-        Exchange(files, environment["GALERA_CLUSTER_NAME"]),
-    )
-    examiner = Examiner(
-        files=files,
-        poller=poller,
-        server=StalledServer(files, session_for_stall, provider),
-        kernel=kernel,
-        ask_peers=Peers(files, exchange, environment["GALERA_PEERS"], 2 + health_port.EXTRA_SECONDS).ask_all,
-        sleep=time.sleep,
-        patience=2 + int(environment.get("GALERA_EXTRA_STALL_SAMPLES", "0")),
-    )
-    _repeat("examine a stall", examiner.turn, 0)
-    _repeat("check the free space", examiner.check_space, 5)
-    lifelines = Lifelines(files, exchange, provider)
-    _repeat("keep the lifelines", lifelines.follow_view, 1)
-    _repeat("clear the list of evicted members", partial(lifelines.clear_list, poller.has_evicted), 0)
-
-
 def _follow_standby(
     files: RunFiles, role: WriterRole, socket: Path, logins: list[sql.Login], options: bytes
 ) -> None:
     """Without a binary log, a cluster is neither a replica nor a source, but it may have been one."""
     root, mysql = sql.Session(str(socket), logins[:1], 30), sql.Session(str(socket), logins[-1:], 5)
     standby = Standby(files, role, time.monotonic, root=root, mysql=mysql)
-    _repeat("follow the cluster's read-only state", standby.turn, 0.2 if b"wsrep_gtid_mode" in options else 2)
+    repeat("follow the cluster's read-only state", standby.turn, 0.2 if b"wsrep_gtid_mode" in options else 2)
 
 
 def _rotate_slow_log(files: RunFiles, session: sql.Session) -> None:
     """Only tests set these variables."""
     environment = os.environ
     log = slow_log.SlowLog(files, session, int(environment.get("slow_log_limit", slow_log.LIMIT_BYTES)))
-    _repeat("rotate the slow log", log.turn, int(environment.get("slow_log_interval", slow_log.TURN_SECONDS)))
+    repeat("rotate the slow log", log.turn, int(environment.get("slow_log_interval", slow_log.TURN_SECONDS)))
 
 
 def _become_mysql() -> None:
@@ -184,22 +128,6 @@ def _become_mysql() -> None:
     os.setgroups([])
     os.setgid(user.pw_gid)
     set_user_keeping_nice(user.pw_uid)
-
-
-def _repeat(doing: str, task: Callable[[], float | None], seconds: float) -> None:
-    """seconds: the pause between turns, unless the task returns one."""
-
-    def loop() -> None:
-        errors = ErrorLog(doing)
-        while True:
-            pause = None
-            try:
-                pause = task()
-            except Exception as exc:  # noqa: BLE001 -- a failed task must not end
-                errors.failed(exc)
-            time.sleep(pause or seconds)
-
-    threading.Thread(target=loop, daemon=True).start()
 
 
 async def _keep_role(role: WriterRole, files: RunFiles) -> None:

@@ -38,6 +38,35 @@ class Peer:
     address: str
 
 
+@dataclass(frozen=True, kw_only=True)
+class Transitions:
+    """What Galera has logged about its state.
+
+    changes: each from one state to another.
+    has_donor_failed: since this member, as a joiner, first lost quorum.
+    exchange: the last line that began or ended a state exchange.
+    place_in_exchange: this member's index and the number of members, while one in a Primary component lasts.
+    """
+
+    changes: tuple[tuple[str, str], ...]
+    has_donor_failed: bool
+    exchange: str
+    place_in_exchange: tuple[int, int] | None
+
+    @property
+    def state(self) -> str:
+        return self.changes[-1][1] if self.changes else ""
+
+    @property
+    def is_in_primary(self) -> bool:
+        return self.state in ("PRIMARY", "JOINER", "DONOR/DESYNCED", "JOINED", "SYNCED")
+
+    @property
+    def is_cut_off(self) -> bool:
+        """It is OPEN without quorum, and then PRIMARY until it can request the transactions that it lacks."""
+        return self.state in ("OPEN", "PRIMARY")
+
+
 class Drain(StrEnum):
     """Which new sessions the member turns away before a stop or a backup."""
 

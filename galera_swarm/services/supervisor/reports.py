@@ -20,14 +20,17 @@ class Reports:
         with suppress(OSError), open(os.open(self._files.log, os.O_WRONLY | os.O_APPEND), "wb") as log:
             log.write(f"galera-swarm: {text}\n".encode())
 
+    def report(self, code: str, text: str) -> None:
+        self.say(f"{text} [v1 {code}]")
+
     def set_reason(self, code: str, text: str) -> None:
         """Report why this member does not serve clients."""
         self._keep("reason", f"{text} [v1 {code}]")
-        self.say(f"{text} [v1 {code}]")
+        self.report(code, text)
 
     def clear_reason(self, code: str, text: str) -> None:
         self._files.flag("reason", is_set=False)
-        self.say(f"{text} [v1 {code}]")
+        self.report(code, text)
 
     def record_incident(self, code: str, text: str) -> None:
         """`status` shows it later too, since the member may have recovered before anybody checks."""

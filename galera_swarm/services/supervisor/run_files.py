@@ -9,6 +9,7 @@ from pathlib import Path
 
 from galera_swarm.services.supervisor.member import (
     NO_ANSWER,
+    Answer,
     Drain,
     Health,
     Member,
@@ -41,6 +42,8 @@ STALLED = "stalled"
 LOCKED = "locked"
 #: This exists while flow control is relaxed for such a lock.
 RELAXED = "relaxed"
+#: This holds the address of the joiner whose donor this member is.
+GIVES = "gives"
 #: While the server is nearly full, this holds the scripts' login for the extra port.
 CROWDED = "crowded.cnf"
 
@@ -67,6 +70,11 @@ class RunFiles:
 
     def read(self, name: str) -> str:
         return first_line(f"{self.run_dir}/{name}")
+
+    def lines(self, name: str) -> list[str]:
+        with suppress(FileNotFoundError):
+            return [line for line in (self.run_dir / name).read_text("latin-1").split("\n") if line]
+        return []
 
     def has(self, name: str) -> bool:
         return os.access(f"{self.run_dir}/{name}", os.F_OK)
@@ -124,6 +132,11 @@ class RunFiles:
     def view(self) -> tuple[Peer, ...]:
         """Return the members of the last Primary view, oldest first."""
         return members_by_age(self.read("view_now").partition(" ")[2])
+
+    def recorded_view(self) -> Answer:
+        """Return the last Primary view with the keys of an answer. This reads the volume."""
+        words = first_line(self.keep_dir / "view").split()
+        return dict(zip(("view_uuid", "view_seqno", "view"), words, strict=False))
 
     def member_names(self) -> list[str]:
         return [peer.name for peer in self.view()]

@@ -3,24 +3,34 @@
 import re
 from pathlib import Path
 
+from galera_swarm.services.supervisor.member import Transitions
+
 #: Galera logs "Restored state" when a member resumes a state, as after a loss of quorum.
-_STATE = re.compile(rb"(?:Shifting|Restored state) \S+ -> (\S+)")
+_STATE = re.compile(r"(?:Shifting|Restored state) (\S+) -> (\S+)")
 _PAUSE = re.compile(
-    rb"Desyncing and pausing|WSREP[]:]* pause$|Provider paused at [0-9a-f]{8}-|(resuming provider at)",
+    r"Desyncing and pausing|WSREP[]:]* pause$|Provider paused at [0-9a-f]{8}-|(resuming provider at)",
     re.MULTILINE,
 )
+_PLACE = re.compile(r"primary = yes.*my_idx = ([0-9]+), memb_num = ([0-9]+)")
 
 
-def _last(pattern: re.Pattern[bytes], log: Path) -> bytes | None:
-    found = pattern.findall(log.read_bytes()) if log.exists() else []
-    return found[-1] if found else None
+def _read(log: Path) -> str:
+    return log.read_text("latin-1") if log.exists() else ""
 
 
-def is_cut_off(log: Path) -> bool:
-    """It is OPEN without quorum, and then PRIMARY until it can request the transactions that it lacks."""
-    return _last(_STATE, log) in (b"OPEN", b"PRIMARY")
+def transitions(log: Path) -> Transitions:
+    text = _read(log)
+    last = max(text.rfind("New COMPONENT: "), text.rfind("Quorum results"))
+    exchange = text[text.rfind("\n", 0, last) + 1 :].partition("\n")[0] if last >= 0 else ""
+    place = _PLACE.search(exchange)
+    return Transitions(
+        changes=tuple(_STATE.findall(text)),
+        has_donor_failed="(left the group) failed" in text.partition("JOINER -> OPEN")[2],
+        exchange=exchange,
+        place_in_exchange=(int(place[1]), int(place[2])) if place else None,
+    )
 
 
 def is_provider_paused(log: Path) -> bool:
-    """FLUSH TABLES WITH READ LOCK and BACKUP STAGE pause it."""
-    return _last(_PAUSE, log) == b""
+    """FLUSH TABLES WITH READ LOCK, BACKUP STAGE and DDL under RSU pause it."""
+    return _PAUSE.findall(_read(log))[-1:] == [""]

@@ -142,8 +142,6 @@ write_lines() { # FILE LINES
 # ---- finding peers -----------------------------------------------------------------------------------------
 
 # Uses both sources: etcd lists members that are not healthy yet, and DNS works when etcd is down.
-all_member_addresses() { registered_peers; resolved_lines; }
-
 peer_addresses() {
     { registered_peers && resolved_peers; } | sort -u | without_own_addresses
 }

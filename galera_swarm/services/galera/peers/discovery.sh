@@ -15,7 +15,3 @@ claim_bootstrap() { :; } # UUID
 peer_addresses() {
     resolved_peers | without_own_addresses
 }
-
-# Prints lines that begin with a peer's address or our own, unsorted and possibly repeated. It is cheap enough
-# for polling.
-all_member_addresses() { resolved_lines; }

@@ -49,29 +49,6 @@ known_peer_addresses() {
     done
 }
 
-# Forgets peers that have been outside the view for a week. It waits that long, since after a long partition
-# the peer may return as a second Primary component.
-forget_departed_peers() {
-    local file
-    read_view
-    for file in "$peers_dir"/*; do
-        if [[ ,$view_members, == *,"${file##*/}",* ]]; then
-            touch -c "$file"
-        elif [[ -e $file ]] && ((EPOCHSECONDS - $(stat -c %Y "$file") > 7 * 86400)); then
-            rm -f "$file"
-        fi
-    done 2>/dev/null
-}
-
-# Prints the addresses that accept a connection.
-reachable_addresses() { # ADDRESS...
-    local address
-    for address; do
-        socat -u /dev/null "TCP4:$address:$exchange_port,connect-timeout=$known_peer_connect_timeout" 2>/dev/null &&
-            printf '%s\n' "$address" &
-    done
-}
-
 # ---- answering ---------------------------------------------------------------------------------------------
 
 # Prints this member's answer, which is built from its state files. "-" means unknown. decide.sh describes the
@@ -193,10 +170,10 @@ serve_request() {
 
 # ---- asking ------------------------------------------------------------------------------------------------
 
-# Looks up the DNS name that all members share. Each line begins with an address.
-resolved_lines() { timeout "$((${peer_timeout:=$((2 + extra_seconds))} + 1))" getent ahostsv4 "$GALERA_PEERS"; }
-
-resolved_peers() { resolved_lines | awk '{ print $1 }' | sort -u; }
+# Prints the addresses of the DNS name that all members share.
+resolved_peers() {
+    timeout "$((${peer_timeout:=$((2 + extra_seconds))} + 1))" getent ahostsv4 "$GALERA_PEERS" | awk '{ print $1 }' | sort -u
+}
 
 # Filters this container's addresses out of stdin.
 without_own_addresses() {

@@ -132,3 +132,22 @@ newest_primary_view() {
 }
 
 forget_view() { rm -f "$keep_dir/view" && sync "$keep_dir"; }
+
+# Prints the members of a view, oldest first: NAME ADDRESS. An id is a version 1 UUID, with the time of
+# joining. MEMBERS has the form UUID/NAME/ADDRESS:PORT,... The sort key is the id with its three time fields
+# reordered, the most significant first.
+members_by_age() { # MEMBERS
+    local entry id rest address
+    for entry in ${1//,/ }; do
+        id=${entry%%/*} rest=${entry#*/} address=${entry##*/}
+        [[ $id =~ ^$uuid_pattern$ ]] || continue
+        [[ ! $address =~ ^(.*):[0-9]+$ ]] || address=${BASH_REMATCH[1]}
+        printf '%s%s%s%s %s %s\n' "${id:15:3}" "${id:9:4}" "${id:0:8}" "${id:19}" "${rest%%/*}" "$address"
+    done | LC_ALL=C sort | cut -d ' ' -f 2-
+}
+
+older_members() {
+    local view
+    view=$(noted "$run_dir/view_now")
+    members_by_age "${view#* }" | sed "/^$GALERA_MEMBER /,\$d"
+}

@@ -241,7 +241,7 @@ start_server() { # ADDRESS START_POSITION OPTION...
     read_tls_requirement
     [[ $tls_required == OFF ]] || options+=(--require-secure-transport=ON)
     note "$run_dir/secure_transport" "$tls_required"
-    rm -f "$run_dir"/{status,was_primary,sst_synced,newest_view,view_now,views,gives,lost,step_down,draining,tables}
+    rm -f "$run_dir"/{status,was_primary,sst_synced,newest_view,view_now,views,gives,lost,step_down,restart-request,draining,tables}
     rm -f "$run_dir/serves" # The last poll was of the previous server.
     # The supervisor may have missed that server's end, and must claim the writer role again.
     [[ ! -e $run_dir/reserved ]] || ! has_single_writer || : >"$run_dir/lost-quorum"

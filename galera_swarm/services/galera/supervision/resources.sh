@@ -3,7 +3,8 @@
 #
 # A shell that cannot start a process retries for 15 s, and then exits. So the background jobs are started
 # again when they end. If that fails too, the shortage lasts, and the server is restarted, which frees its
-# threads. A file in $run_dir holds the PID of each job.
+# threads. A file in $run_dir holds the PID of each job. The supervisor keeps lacks_processes while it has been
+# unable to start a thread for 30 s.
 #
 # member_jobs lists the functions that run for as long as the container. The file step_down tells the
 # entrypoint that the server was stopped on purpose, and `incident` keeps the reason for `status`. read_note
@@ -38,7 +39,6 @@ start_supervision() {
     supervision_pids+=("$!")
 }
 
-# The server's other jobs end by themselves.
 stop_supervision() {
     local result
     { kill -KILL "${supervision_pids[@]}"; wait "${supervision_pids[@]}"; } 2>/dev/null
@@ -71,7 +71,7 @@ record_memory_kill() {
 
 job_restart_loop() {
     while kill -0 "$server_pid" 2>/dev/null; do
-        start_missing_jobs "${member_jobs[@]}" watch_server watch_donor_transfers
+        start_missing_jobs "${member_jobs[@]}" watch_server
         pause 1
     done
 }
@@ -91,7 +91,7 @@ guard_resources() { # PID of job_restart_loop
         if is_out_of_descriptors; then ((++samples)); else samples=0; fi
         if ((samples >= descriptor_samples)); then
             lacking="file descriptors"
-        elif ! is_job_running "$1"; then
+        elif [[ -e $run_dir/lacks_processes ]] || ! is_job_running "$1"; then
             lacking=processes
         elif [[ -e $run_dir/notification_lost ]]; then
             lacking="processes, memory or file descriptors"

@@ -8,12 +8,10 @@
 # side stops its servers. Each of its members then joins, unless it holds a transaction that the promoted side
 # lacks, in which case it waits for the operator.
 #
-# The file view_now holds the current view as CLUSTER_UUID ID/NAME/ADDRESS,..., so its commas count the peers.
-# Between calls, max_peers_seen keeps the highest such count, and view_addresses the addresses in cached_view.
+# The supervisor keeps the file peer-outside while a member runs that is not in this server's view.
 # The file `status` holds the server's STATE IS_PRIMARY UUID.
 #
-# From member.sh: `noted` prints a state file's first line. read_note reads such a file into `result`. State
-# files are in memory (run_dir).
+# From member.sh: `noted` prints a state file's first line. State files are in memory (run_dir).
 
 # watch_server calls this every few seconds, and keeps the last result in `split`. It queries no peer while
 # all are in the view. It acts only on two equal results in a row, since a view may be changing.
@@ -21,7 +19,7 @@ check_split_brain() { # PHASE
     # The timeout is reset, so that a dead peer cannot stall the loop.
     local before=$split outcome names peer_timeout=$((4 + extra_seconds))
     split=""
-    [[ $1 == primary ]] && is_peer_search_due && has_peer_outside_view || return 0
+    [[ $1 == primary && -e $run_dir/peer-outside ]] || return 0
     split=$(query_all_peers | election_table 0 | classify_split)
     [[ -n $split && $split == "$before" ]] || { split_reported="" && return; }
     read -r outcome names _ <<<"$split"
@@ -33,37 +31,6 @@ check_split_brain() { # PHASE
     say "Stopping the server to compare positions"
     record_members_ahead "$(noted "$run_dir/status" "- - -" | cut -d ' ' -f 3)" "$names"
     stop_for_election
-}
-
-# Looking for peers starts processes. A member that has seen a larger view misses a peer, and looks every
-# time. Others look every fifth time while they find none, in case their server started after the partition.
-is_peer_search_due() {
-    local result commas
-    read_note "$run_dir/view_now"
-    commas=${result//[!,]/}
-    ((${#commas} < ${max_peers_seen:=0})) && return
-    max_peers_seen=${#commas}
-    ((${searches_to_skip:=0})) || return 0
-    searches_to_skip=$((searches_to_skip - 1))
-    return 1
-}
-
-# Returns 0 if there is a peer outside this server's view.
-has_peer_outside_view() {
-    local result address
-    local -a unresolved=()
-    read_note "$run_dir/view_now"
-    [[ $result == "${cached_view-}" && -n $result ]] ||
-        cached_view=$result view_addresses=" $(members_by_age "${result#* }" | cut -d ' ' -f 2 | tr '\n' ' ')"
-    while read -r address _; do
-        [[ $view_addresses == *" $address "* ]] || return 0
-    done < <(all_member_addresses)
-    for address in $(known_peer_addresses); do
-        [[ "$view_addresses${unresolved[*]} " == *" $address "* ]] || unresolved+=("$address")
-    done
-    ((${#unresolved[@]} == 0)) || [[ -z $(reachable_addresses "${unresolved[@]}") ]] || return 0
-    searches_to_skip=4
-    return 1
 }
 
 # Reads the members' states on stdin into field[MEMBER.KEY], as decide does. If it finds a second Primary

@@ -1,7 +1,6 @@
 # shellcheck shell=bash
-# Supervises a running server: completes the initial bootstrap, reports SST progress, truncates the log and
-# restarts an unresponsive server. It stops the server for an election if quorum cannot return, or if the
-# component that it is joining is no longer Primary.
+# Watches a running server: completes the initial bootstrap, reloads certificates and truncates the log. It
+# stops the server for an election if quorum cannot return, and when the supervisor asks for a restart.
 #
 # The file `step_down` tells the entrypoint that the server was stopped on purpose, so that the member decides
 # again whether to join or bootstrap. A member is parked while it runs no server and waits for that decision.
@@ -12,21 +11,16 @@
 # From member.sh: `noted` prints a state file's first line. read_note, read_phase and read_field return their
 # text in `result`. State files are in memory (run_dir) or in the volume (keep_dir).
 
-readonly log_limit=$((8 * 1024 * 1024)) no_quorum_delay=2 reconnect_timeout=60 broken_component_timeout=5
-: "${unresponsive_timeout:=60}" # These timeouts are in seconds.
+readonly log_limit=$((8 * 1024 * 1024)) no_quorum_delay=2 reconnect_timeout=60 # The last two are seconds.
 
 # Runs in the background until it is killed. The functions that it calls keep their state in its locals:
 #   tick                                 the number of turns, which are about a second apart
-#   unresponsive_since                   when the server stopped answering SQL (check_unresponsive)
-#   failed_checks, no_primary_since      how often and since when no member was Primary (check_join_abandoned)
-#   exchange, exchange_since             the log line that began a state exchange, and when (check_state_exchange)
 #   lineage_view, lineage_queries_left   the view in which sync_lineage queries peers, and how many more times
 #   lineage_seqno                        the last view in which all members answered it
 #   split, split_reported                the last result of check_split_brain, and when it was reported
-#   stuck_since, aborted_since           see check_stuck_donor and check_aborted_transfer in donor.sh
 watch_server() {
-    local result current_phase before="" nonprimary_since=0 unresponsive_since=0 tick=0 failed_checks=0 no_primary_since=0 aborted_since=0
-    local lineage_view="" lineage_queries_left=0 stuck_since=0 lineage_seqno=-1 split="" split_reported="" exchange="" exchange_since=0
+    local result current_phase before="" nonprimary_since=0 tick=0
+    local lineage_view="" lineage_queries_left=0 lineage_seqno=-1 split="" split_reported=""
     while kill -0 "$server_pid" 2>/dev/null; do
         pause 1
         ((++tick))
@@ -40,21 +34,13 @@ watch_server() {
         *) nonprimary_since=0 ;;
         esac
         ((!nonprimary_since || SECONDS - nonprimary_since < no_quorum_delay)) || check_lost_quorum "$((SECONDS - nonprimary_since))"
-        [[ $current_phase != joining ]] || { check_aborted_transfer && check_join_abandoned; }
         [[ $current_phase == primary || $current_phase == stopping ]] || check_left_cluster
         [[ ! -e $run_dir/resync-request ]] || { "$program_dir/consistency" repair & }
+        [[ ! -e $run_dir/restart-request ]] || { drain; stop_for_election; }
         ((tick % 3)) || check_split_brain "$current_phase"
-        ((tick % 3)) || check_stuck_donor
-        ((tick % 5)) || [[ $current_phase != joining ]] || check_state_exchange
-        ((tick % 5)) || check_unresponsive "$current_phase"
         ((tick % 5)) || [[ $current_phase != @(primary|nonprimary) ]] || renew_certificates
         ((tick % 5)) || [[ $current_phase != primary ]] || apply_tls_requirement
-        ((tick % 5)) || check_notifications
-        # On a full disk, a server is slow to leave after a lost vote.
-        ((tick % 5)) || { mark_inconsistent; trim_log; }
-        ((tick % 10)) || { [[ $current_phase != joining ]] || report_sst_progress; }
-        ((tick % 30)) || report_low_disk
-        ((tick % 600)) || forget_departed_peers
+        ((tick % 5)) || check_log
     done
 }
 
@@ -128,68 +114,6 @@ confirmed_seqno() {
 # and is safe to kill.
 has_reached_primary() { [[ -e $run_dir/was_primary ]] || grep -qF 'Shifting OPEN -> PRIMARY' "$log_file"; }
 
-# Galera logs "Restored state" instead of "Shifting" when a member resumes a state, as after a loss of quorum.
-state_changes() { grep -aoE '(Shifting|Restored state) [^ ]+ -> [^ ]+' "$log_file"; }
-
-# Returns 0 if the server is in a Primary component now. Outside one, the last state in its log is OPEN or
-# CLOSED.
-in_primary() { [[ $(state_changes) == *' -> '@(PRIMARY|JOINER|DONOR/DESYNCED|JOINED|SYNCED) ]]; }
-
-# Cancels a join when no member is Primary any more, since waiting would block the election. A member that was
-# killed with others and restarted at once may see a Primary component that has yet to notice their loss. A
-# donor may also lose power during a transfer, which then never ends. A component that the server had reached
-# gets a minute to return, or a few seconds if it cannot recover by itself.
-check_join_abandoned() {
-    local answers timeout=$reconnect_timeout
-    set_peer_timeout "$((failed_checks * 10))"
-    if in_primary || { answers=$(query_all_peers) && grep -qF ' phase=primary ' <<<"$answers"; } || in_primary; then
-        # The query takes time, so the server's state is checked again after it.
-        failed_checks=0
-        return
-    fi
-    ((++failed_checks > 1)) || no_primary_since=$SECONDS
-    ! primary_has_restarted <<<"$answers" || timeout=$broken_component_timeout
-    if ((failed_checks >= 3)) && { ! has_reached_primary || ((SECONDS - no_primary_since >= timeout)); }; then
-        say "No member is Primary any more; cancelling the join"
-        echo cancelled >"$run_dir/step_down"
-        kill -KILL "$server_pid" 2>/dev/null
-    fi
-}
-
-# After each membership change, the members exchange their states, and writes wait for that. The first message
-# is dropped if large writes fill its sender's queue, and Galera repeats it only at the next membership
-# change. So a joiner causes such a change by restarting. Each joiner waits for a different time, because two
-# leaving together can cost the quorum. Joiners whose state transfer may have begun wait longest.
-check_state_exchange() {
-    local last rank size
-    last=$(grep -aE 'New COMPONENT: |Quorum results' "$log_file" | tail -n 1)
-    if [[ $last != "$exchange" ]]; then
-        exchange=$last exchange_since=$SECONDS
-    fi
-    [[ $last =~ 'primary = yes'.*'my_idx = '([0-9]+)', memb_num = '([0-9]+) ]] || return 0
-    rank=${BASH_REMATCH[1]} size=${BASH_REMATCH[2]}
-    if has_reached_primary; then rank=$((rank + size)); fi
-    if ((SECONDS - exchange_since < 10 + 20 * rank)); then return 0; fi
-    join_again "Galera's state exchange hangs, which blocks all writes"
-}
-
-join_again() { # REASON
-    say "$1; joining again"
-    : >"$run_dir/step_down"
-    kill -KILL "$server_pid" 2>/dev/null
-}
-
-# Returns 0 if the answers on stdin show that a member has restarted which was Primary when this member began
-# to join. A component without quorum recovers by itself only if all its members return in the same run.
-primary_has_restarted() {
-    local line before
-    while IFS= read -r line; do
-        before=$(grep -F " member=$(answer_field "$line" member) " "$run_dir/answers" 2>/dev/null | grep -F ' phase=primary ')
-        [[ -z $before || $(answer_field "$before" epoch) == "$(answer_field "$line" epoch)" ]] || return 0
-    done
-    return 1
-}
-
 # A server that has left the group by itself (failed IST, inconsistency) keeps running and never rejoins.
 check_left_cluster() {
     grep -qF 'Shifting OPEN -> CLOSED' < <(tail -c 65536 "$log_file") || return 0
@@ -197,47 +121,6 @@ check_left_cluster() {
     say "The server has left the cluster by itself; restarting it"
     # After a SHUTDOWN statement, allow time to flush pages.
     stop_for_election "$(grep -q 'Normal shutdown' < <(tail -c 65536 "$log_file") || printf 10)"
-}
-
-# Restarts a server that was once Primary and has not answered SQL for a minute while a Primary component
-# continues without it: it will not recover, and Swarm sees a healthy process. A server that is still in the
-# view gets ten times as long, since client load may be blocking it and its peers alike.
-check_unresponsive() { # PHASE
-    local answer="" unresponsive_for
-    if [[ ! -e $run_dir/was_primary || $1 == stopping ]] || ! is_unresponsive; then
-        unresponsive_since=0
-        return
-    fi
-    ((unresponsive_since)) || unresponsive_since=$SECONDS
-    unresponsive_for=$((SECONDS - unresponsive_since))
-    ((unresponsive_for >= unresponsive_timeout)) || return 0
-    ((unresponsive_for >= 10 * unresponsive_timeout)) || is_evicted "$unresponsive_for" || return 0
-    set_reason unresponsive "The server has not answered SQL for $unresponsive_for s ($answer); restarting it"
-    stop_for_election 10
-}
-
-# Pings the server, and sets the caller's `answer` to the result. Only a timeout or connection failure counts.
-# Any other error is an answer, and a missing client proves nothing.
-is_unresponsive() {
-    local admin status
-    ! was_just_synced || return 1
-    admin=$(program mariadb-admin mysqladmin) || return 1
-    answer=$(timeout 5 "$admin" --defaults-file="$run_dir/monitor.cnf" --connect-timeout=5 ping 2>&1)
-    status=$?
-    answer=${answer//$'\n'/ }
-    ((status != 124)) || answer="no answer within 5 s"
-    [[ $status == 124 || $answer == *"Can't connect"* || $answer == *'Lost connection'* || $answer == *'gone away'* ]]
-}
-
-# Returns 0 if a Primary component continues without this member.
-is_evicted() { # UNRESPONSIVE_SECONDS
-    local result line
-    set_peer_timeout "$1"
-    while IFS= read -r line; do
-        read_field "$line" view
-        [[ ,$result, == *,"$GALERA_MEMBER",* ]] || return 0
-    done < <(query_all_peers | grep -F ' phase=primary ')
-    return 1
 }
 
 # Stops the server so that this member decides again. A server that has not reached a Primary component, or
@@ -252,19 +135,12 @@ stop_for_election() { # [SECONDS]
     kill -KILL "$server_pid" 2>/dev/null
 }
 
-report_sst_progress() {
-    local kilobytes failures
-    [[ -d $data_dir/$transfer_dir ]] || return 0
-    kilobytes=$(du -sk "$data_dir/$transfer_dir" 2>/dev/null) || return 0
-    failures=$(noted "$sst_failures_file")
-    set_reason sst-progress "SST: ${kilobytes%%[!0-9]*} KiB received${failures:+; failed attempts: ${failures% *}}"
-}
-
-# Warns of a filling disk before it causes a failure.
-report_low_disk() {
-    local room
-    room=$(room_left)
-    [[ -z $room ]] || report disk-low "${room#; }"
+# This starts processes, so it does nothing while the log is unchanged.
+check_log() {
+    has_changed "$log_file" "$run_dir/log_checked" && touch -r "$log_file" "$run_dir/log_checked" || return 0
+    check_notifications
+    mark_inconsistent # On a full disk, a server is slow to leave after a lost vote.
+    trim_log
 }
 
 # The log shares the 64 MiB of /dev/shm with the state files. It is truncated in place: the server appends,

@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable
 
 from galera_swarm.services.supervisor import peers
+from galera_swarm.services.supervisor.addresses import ADDRESS
 from galera_swarm.services.supervisor.eviction.rules import Knock, is_closed, may_evict
 from galera_swarm.services.supervisor.member import Peer
 from galera_swarm.services.supervisor.peers import Exchange
@@ -58,7 +59,7 @@ class Lifelines:
     def follow_view(self) -> None:
         self._threads = {uuid: thread for uuid, thread in self._threads.items() if thread.is_alive()}
         for peer in self._others() if self._files.running_server() else ():
-            if peer.uuid not in self._threads and peers.ADDRESS.fullmatch(peer.address):
+            if peer.uuid not in self._threads and ADDRESS.fullmatch(peer.address):
                 self._threads[peer.uuid] = threading.Thread(target=self._follow, args=[peer], daemon=True)
                 self._threads[peer.uuid].start()
 

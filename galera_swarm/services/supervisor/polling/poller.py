@@ -10,7 +10,14 @@ from galera_swarm.services.supervisor import server_log
 from galera_swarm.services.supervisor.kernel import Kernel
 from galera_swarm.services.supervisor.member import Result
 from galera_swarm.services.supervisor.polling import rules
-from galera_swarm.services.supervisor.polling.answers import Failure, Poll, Progress, Status, next_progress
+from galera_swarm.services.supervisor.polling.answers import (
+    Failure,
+    Flow,
+    Poll,
+    Progress,
+    Status,
+    next_progress,
+)
 from galera_swarm.services.supervisor.polling.client import Client
 from galera_swarm.services.supervisor.polling.rules import History, Observation
 from galera_swarm.services.supervisor.run_files import READ_ONLY, RELAXED, STALLED, WRITER, RunFiles
@@ -54,6 +61,10 @@ class Poller:
         """Return whether `progress` is recent."""
         return self._clock() - self._progress_at < _FRESH_SECONDS
 
+    def has_answered(self) -> bool:
+        """Return whether the server has answered a recent poll."""
+        return self.is_current() and self.progress.flow is not Flow.MUTE
+
     def turn(self) -> float:
         """Return the seconds until the next turn.
 
@@ -95,7 +106,8 @@ class Poller:
             may_be_read_only=self._has_single_writer or was_standby or files.has(READ_ONLY),
             ticks=self._kernel.ticks(files.read("server_pid")) if poll is Failure.LATE else 0,
         )
-        if isinstance(poll, Status) and rules.may_be_outdated(seen) and server_log.is_cut_off(files.log):
+        is_cut_off = rules.may_be_outdated(seen) and server_log.transitions(files.log).is_cut_off
+        if isinstance(poll, Status) and is_cut_off:
             return replace(seen, poll=replace(poll, cluster_status="non-Primary"))
         return seen
 

@@ -12,7 +12,7 @@ from galera_swarm.services.supervisor.member import Answer
 from galera_swarm.services.supervisor.polling.answers import Flow
 from galera_swarm.services.supervisor.polling.poller import Poller
 from galera_swarm.services.supervisor.reports import Reports
-from galera_swarm.services.supervisor.run_files import LOCKED, RELAXED, STALLED, WRITER, RunFiles, first_line
+from galera_swarm.services.supervisor.run_files import LOCKED, RELAXED, STALLED, WRITER, RunFiles
 from galera_swarm.services.supervisor.stalls import rules
 from galera_swarm.services.supervisor.stalls.activity import LEAST_KIB, Cause
 from galera_swarm.services.supervisor.stalls.rules import SAMPLE_SECONDS, Action, Sample, Stall, Step
@@ -77,6 +77,15 @@ class Examiner:
         if self.kernel.free_kib() < LEAST_KIB:
             self.poller.idle_backlog = None
 
+    def report_low_space(self) -> None:
+        """Warn of a filling disk before it causes a failure."""
+        if self.files.running_server() and (room := self._room()):
+            self._reports.report("disk-low", room)
+
+    def _room(self) -> str:
+        free_kib = self.kernel.free_kib()
+        return f"the data volume has only {free_kib} KiB left" if free_kib < rules.LOW_KIB else ""
+
     def _examine(self, sampler: Sampler) -> None:
         self._sampler, self._position = sampler, sampler.status.position
         self._stall = Stall(patience=self.patience, was_writer=self.files.has(WRITER))
@@ -112,20 +121,17 @@ class Examiner:
 
     def _stands_still(self) -> bool:
         is_unchanged = self.poller.progress.position == self._sampler.status.position == self._position
-        return is_unchanged and self.poller.is_current() and self.files.has_quorum()
+        is_serving = self.files.has_quorum() and bool(self.files.running_server())
+        return is_unchanged and is_serving and self.poller.is_current()
 
     def _stands_still_after_pause(self) -> bool:
         self.sleep(SAMPLE_SECONDS)
         return self._stands_still()
 
     def _survey(self) -> Survey:
-        """The volume has the view as UUID SEQNO NAMES."""
-        own_view = dict(
-            zip(
-                ("uuid", "view_seqno", "view"), first_line(self.files.keep_dir / "view").split(), strict=False
-            )
+        return survey(
+            self.files.name, self.files.recorded_view(), self.poller.progress.position, self.ask_peers()
         )
-        return survey(self.files.name, own_view, self.poller.progress.position, self.ask_peers())
 
     def _act(self, action: Action, sample: Sample) -> bool:
         """Return whether the examination goes on."""
@@ -201,10 +207,9 @@ class Examiner:
             return
         self._recorded = f"{status} {cause}"
         self.files.write(STALLED, self._recorded)
-        position, free_kib = "-" if self._position is None else self._position, self.kernel.free_kib()
-        room = f"; the data volume has only {free_kib} KiB left" if free_kib < rules.LOW_KIB else ""
+        position, room = "-" if self._position is None else self._position, self._room()
         text = f"This member stopped applying transactions at seqno {position} because {_EXPLANATIONS[cause]}"
-        self._reports.set_reason(cause, text + room)
+        self._reports.set_reason(cause, f"{text}; {room}" if room else text)
 
     def _record_incident(self, cause: Cause, remedy: str) -> None:
         self._reports.record_incident(

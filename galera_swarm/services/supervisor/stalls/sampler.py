@@ -5,7 +5,7 @@ from dataclasses import replace
 from galera_swarm.services.supervisor import server_log
 from galera_swarm.services.supervisor.kernel import Kernel
 from galera_swarm.services.supervisor.polling.answers import Flow, State, Status
-from galera_swarm.services.supervisor.run_files import DRAINING, LOCKED, RunFiles
+from galera_swarm.services.supervisor.run_files import DRAINING, GIVES, LOCKED, RunFiles
 from galera_swarm.services.supervisor.sql import SqlError
 from galera_swarm.services.supervisor.stalls.activity import Readings, find_cause, read_sessions
 from galera_swarm.services.supervisor.stalls.rules import Sample
@@ -49,6 +49,6 @@ class Sampler:
     def _is_paused_by_client(self) -> bool:
         """Writes must not wait for our own backups and transfers. The log may be truncated during a lock."""
         files = self._files
-        if files.has(DRAINING) or files.read("gives") not in ("", "-"):
+        if files.has(DRAINING) or files.read(GIVES):
             return False
         return files.has(LOCKED) or server_log.is_provider_paused(files.log)

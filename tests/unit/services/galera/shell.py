@@ -12,7 +12,7 @@ from tests.unit.services.image import system_programs
 
 PARTS = (
     *("member", "view", "state", "vote", "exchange", "discovery", "flavor"),
-    *("watch", "donor", "split", "server", "birth", "scripts", "evidence", "decide", "members", "lifeline"),
+    *("watch", "donor", "split", "server", "birth", "scripts", "evidence", "decide", "lifeline"),
     *("supervisor", "upgrade", "tls", "backoff", "voted_out"),
     *("schema_sync", "work", "donor_choice", "resources"),
 )

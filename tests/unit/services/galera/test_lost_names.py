@@ -1,11 +1,7 @@
 """Members that reach each other although DNS has lost their names."""
 
-import os
-import time
-
 from tests.unit.services.galera.peers import asked, three
 from tests.unit.services.galera.shell import FakePeers, Shell
-from tests.unit.services.galera.tables import UUID_A, UUID_B
 
 
 def acquainted(peers: FakePeers) -> list[Shell]:
@@ -60,24 +56,3 @@ def test_a_damaged_record_is_left_out_of_the_answer(peers: FakePeers) -> None:
     first, two, _ = acquainted(peers)
     (two.keep / "peers" / "galera-3").write_bytes(b"$(x) \xff\n")
     assert asked(first)["galera-2"]["peers"] == first.address
-
-
-def test_a_nameless_peer_outside_the_view_is_noticed_while_it_listens(peers: FakePeers) -> None:
-    first, _, three_ = acquainted(peers)
-    view = ",".join(f"{UUID_B}/galera-{n}/10.0.0.{n}:0" for n in (1, 2))
-    (first.run_dir / "view_now").write_text(f"{UUID_B} {view}\n")
-    command = "has_peer_outside_view && echo outside"
-    assert first.run(command) == "outside"
-    peers.cut(three_.address)
-    assert first.run(command) == ""
-
-
-def test_a_peer_is_forgotten_a_week_after_it_left_the_view(shell: Shell) -> None:
-    shell.rest(seqno=5, uuid=UUID_A, view="galera-1,stays", view_seqno=1)
-    for name, days in {"stays": 30, "left-lately": 6, "left-long-ago": 8}.items():
-        (file := shell.keep / "peers" / name).write_text("10.0.0.7\n")
-        os.utime(file, (time.time() - days * 86400,) * 2)
-    shell.run("forget_departed_peers")
-    shell.rest(seqno=6, uuid=UUID_A, view="galera-1", view_seqno=2)
-    shell.run("forget_departed_peers")
-    assert {file.name for file in (shell.keep / "peers").iterdir()} == {"stays", "left-lately"}

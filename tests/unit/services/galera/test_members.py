@@ -20,20 +20,9 @@ def test_malformed_members_are_left_out(shell: Shell) -> None:
 
 
 @pytest.mark.parametrize(
-    ("member", "seniors", "others"),
-    [
-        ("m3", [], ["m1 172.16.100.4", "m2 172.16.100.7"]),
-        ("m1", ["m3 172.16.100.9"], ["m3 172.16.100.9", "m2 172.16.100.7"]),
-        (
-            "m2",
-            ["m3 172.16.100.9", "m1 172.16.100.4"],
-            ["m3 172.16.100.9", "m1 172.16.100.4"],
-        ),
-    ],
+    ("member", "seniors"),
+    [("m3", []), ("m1", ["m3 172.16.100.9"]), ("m2", ["m3 172.16.100.9", "m1 172.16.100.4"])],
 )
-def test_seniors_and_others_of_a_member(
-    shell: Shell, member: str, seniors: list[str], others: list[str]
-) -> None:
+def test_the_older_members(shell: Shell, member: str, seniors: list[str]) -> None:
     (shell.run_dir / "view_now").write_text(f"uuid-of-history {THIRD},{SECOND},{FIRST}\n")
     assert shell.run("older_members", GALERA_MEMBER=member).splitlines() == seniors
-    assert shell.run("other_members", GALERA_MEMBER=member).splitlines() == others

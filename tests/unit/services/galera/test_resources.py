@@ -58,6 +58,11 @@ def test_a_lack_of_processes_interrupts_no_work(
     assert restarts(member, keeper=GONE) == is_restarted
 
 
+def test_the_supervisor_may_find_the_lack_of_processes(member: Shell) -> None:
+    (member.run_dir / "lacks_processes").touch()
+    assert restarts(member)
+
+
 @pytest.mark.parametrize(
     ("limit", "poll", "is_restarted"),
     [(3, "no no answer over SQL", True), (3, "yes Synced", False), (100, "no no answer over SQL", False)],

@@ -83,8 +83,6 @@ def test_a_member_with_a_doubtful_view_makes_no_judgement(shell: Shell, mine: An
 POLLS = """
 split="" split_reported=""
 stop_for_election() {{ echo left; exit; }}
-members_by_age() {{ echo 'g3 10.0.0.3'; }}
-all_member_addresses() {{ printf '%s\\n' {peers}; }}
 query_all_peers() {{ echo asked >&3; ((peer_timeout <= 4)) || echo "waits $peer_timeout s" >&2; }}
 classify_split() {{ cat >/dev/null; sed -n "${{look}}p" <<<'{words}'; }}
 look=0
@@ -97,10 +95,9 @@ done
 BEHIND, TORN = "behind g1 went on", "torn g1 Primary too"
 
 
-def polls(shell: Shell, *words: str, peers: str = "10.0.0.1 10.0.0.3", phases: str = "") -> list[str]:
-    script = POLLS.format(
-        words="\n".join(words), peers=peers, phases=phases or " ".join(["primary"] * len(words))
-    )
+def polls(shell: Shell, *words: str, is_peer_outside: bool = True, phases: str = "") -> list[str]:
+    script = POLLS.format(words="\n".join(words), phases=phases or " ".join(["primary"] * len(words)))
+    (shell.run_dir / ("peer-outside" if is_peer_outside else "other")).touch()
     return shell.run(script).splitlines()
 
 
@@ -124,42 +121,7 @@ def test_an_undecidable_split_is_reported_and_both_sides_stay(shell: Shell) -> N
 
 
 def test_no_peer_is_queried_while_all_are_in_the_view(shell: Shell) -> None:
-    assert polls(shell, BEHIND, BEHIND, peers="10.0.0.3") == []
+    assert polls(shell, BEHIND, BEHIND, is_peer_outside=False) == []
     assert (shell.run_dir / "asked_count").read_text() == ""
     assert polls(shell, BEHIND, "") == []
     assert (shell.run_dir / "asked_count").read_text() == "asked\nasked\n"
-
-
-def test_peers_outside_are_judged_by_one_view_even_if_it_changes_meanwhile(shell: Shell) -> None:
-    alone, both = (",".join(f"{UUID_B}/g{n}/10.0.0.{n}:0" for n in range(1, last)) for last in (2, 3))
-    (shell.run_dir / "view_now").write_text(f"{UUID_B} {alone}\n")
-    meanwhile = f"all_member_addresses() {{ echo 10.0.0.2; }}; current_view() {{ printf %s '{both}'; }}; "
-    assert shell.run(meanwhile + "has_peer_outside_view && echo outside") == "outside"
-
-
-@pytest.mark.parametrize(
-    ("sizes", "outside", "polled"),
-    [
-        ("3 3 3 3 3 3 3", "", "1 6"),
-        ("3 3 2 2 2 3 3", "", "1 3 4 5"),
-        ("2 3 3 2 2", "", "1 4 5"),
-        ("2 2 2 2 2 2 2 2", "10.0.0.9", "1 6 7 8"),
-    ],
-    ids=["all are there", "one is away for a while", "one came and went", "one comes into sight"],
-)
-def test_a_member_that_misses_no_peer_looks_less_often(
-    shell: Shell, sizes: str, outside: str, polled: str
-) -> None:
-    output = shell.run(
-        f"""split="" look=0; exec 3>&1; query_all_peers() {{ :; }}; classify_split() {{ cat >/dev/null; }}
-        members_by_age() {{ :; }}
-        all_member_addresses() {{
-            echo "$look" >&3; ((look == 1)) || for peer in {outside}; do echo "$peer"; done
-        }}
-        for size in {sizes}; do
-            ((++look))
-            seq -s , "$size" >"$run_dir/view_now"
-            check_split_brain primary
-        done"""
-    )
-    assert output.split() == polled.split()

@@ -54,24 +54,6 @@ def test_no_server_starts_if_leftovers_cannot_be_removed(shell: Shell) -> None:
     assert not (shell.run_dir / "found").exists()
 
 
-@FLAVORS
-def test_sst_progress_is_reported(shell: Shell, flavor: str, received: str) -> None:
-    shell.flavor = flavor
-    (shell.data / received).mkdir()
-    (shell.data / received / "ibdata1").write_bytes(b"x" * 700_000)
-    output = shell.run("report_sst_progress")
-    assert output.startswith("galera-swarm: SST: ")
-    assert 683 <= int(output.split()[2]) < 1000, output
-
-
-@FLAVORS
-def test_no_progress_is_reported_without_an_sst(shell: Shell, flavor: str, received: str) -> None:
-    shell.flavor = flavor
-    for other in LEFT - {received}:
-        (shell.data / other).mkdir()
-    assert shell.run("report_sst_progress") == ""
-
-
 def test_the_pid_file_of_a_killed_sst_is_removed(shell: Shell) -> None:
     """Another process in the new container may have that PID, and the image's script would wait for it."""
     interrupted(shell, "flavor")

@@ -257,11 +257,6 @@ def test_failed_writes_leave_no_temporary_files(shell: Shell) -> None:
     assert {path.name for path in shell.keep.iterdir()} == {"peers", "view"}
 
 
-def test_a_running_member_reports_a_full_volume(shell: Shell) -> None:
-    shell.peers.free_space(0)
-    assert shell.run("report_low_disk") == "galera-swarm: the data volume has only 0 KiB left [v1 disk-low]"
-
-
 @pytest.mark.parametrize(
     ("kilobytes", "text"), [("12", "; the data volume has only 12 KiB left"), ("99999999", "")]
 )

@@ -151,3 +151,18 @@ class FakeMember:
     def answer(self, path: str, headers: dict[str, str] | None = None, address: str = BALANCER) -> str:
         status, reason = asyncio.run(self.routes.answer(Request(address, path, headers or {})))
         return f"{status} {reason}"
+
+
+class FakePeers:
+    """answers: each as KEY=VALUE words. meanwhile: runs during a query."""
+
+    def __init__(self, *answers: str, is_one_outside: bool = False) -> None:
+        self.answers, self.is_one_outside = [each for each in answers if each], is_one_outside
+        self.meanwhile: Callable[[], object] = lambda: None
+
+    def ask_all(self, waited: float = 0) -> list[dict[str, str]]:
+        self.meanwhile()
+        return [dict(word.split("=") for word in answer.split()) for answer in self.answers]
+
+    def has_one_outside_view(self) -> bool:
+        return self.is_one_outside

@@ -1,10 +1,13 @@
 """The supervisor's queries, answered by a member's scripts."""
 
+import base64
+import os
 import socket
 import time
 
 import pytest
 
+from galera_swarm.services.supervisor.addresses import Addresses
 from galera_swarm.services.supervisor.peers import Exchange, Peers
 from tests.unit.services.galera.shell import FakePeers
 from tests.unit.services.supervisor.fakes import FakeMember
@@ -19,7 +22,7 @@ def files(tmp_path):
 
 
 def peers_of(files, port, name="127.0.0.1", seconds=20):
-    return Peers(files, Exchange(files, "test"), name, seconds, port)
+    return Peers(files, Exchange(files, "test"), Addresses(files, name), seconds, port)
 
 
 def test_peers_see_a_stall(tmp_path, files):
@@ -71,3 +74,55 @@ def test_peers_that_dns_has_lost_are_found_by_remembered_and_passed_on_addresses
 def test_a_silent_peer_gives_no_answer(files):
     with socket.create_server(("127.0.0.1", 0)) as silent:
         assert peers_of(files, silent.getsockname()[1], seconds=0.05).ask_all() == []
+
+
+def show_view(files, *addresses):
+    entries = (
+        f"0000000{n}-e5b1-11f1-8e0a-3f2f5b1c7d11/m{n}/{address}:0" for n, address in enumerate(addresses, 2)
+    )
+    files.write("view_now", f"history {','.join(entries)}")
+
+
+def has_outsider(peers):
+    peers.report_outsiders()
+    return peers.files.has("peer-outside")
+
+
+@pytest.mark.parametrize(
+    ("resolved", "registered", "more", "is_outside"),
+    [
+        ("127.0.0.1", "127.0.0.2", {}, False),
+        ("127.0.0.3", "127.0.0.2", {}, True),
+        ("127.0.0.1", "127.0.0.3", {}, True),
+        ("127.0.0.1", "127.0.0.3", {"etcd_silent": "yes"}, False),
+        ("127.0.0.1", "no address", {}, False),
+        ("127.0.0.3", "127.0.0.3", {"status": "connected no u"}, False),
+    ],
+)
+def test_a_listed_peer_outside_the_view_is_noticed(files, resolved, registered, more, is_outside):
+    show_view(files, "127.0.0.1", "127.0.0.2")
+    entry = base64.b64encode(f'{{"member":"m","address":"{registered}"}}'.encode()).decode()
+    for name, text in {"registered": f"damaged\n{entry}", **more}.items():
+        files.write(name, text)
+    assert has_outsider(peers_of(files, 0, resolved)) == is_outside
+
+
+def test_a_nameless_peer_outside_the_view_is_noticed_while_it_listens(files):
+    show_view(files, "127.0.0.1")
+    (files.keep_dir / "peers/galera-3").write_text("127.0.0.3\n")
+    with socket.create_server(("127.0.0.3", 0)) as listener:
+        peers = peers_of(files, listener.getsockname()[1])
+        assert has_outsider(peers)
+    assert not has_outsider(peers)
+
+
+def test_a_peer_is_forgotten_a_week_after_it_left_the_view(files):
+    files.write("server_pid", str(os.getpid()))
+    for name, days in {"stays": 30, "left-lately": 6, "left-long-ago": 8}.items():
+        (file := files.keep_dir / "peers" / name).write_text("10.0.0.7\n")
+        os.utime(file, (time.time() - days * 86400,) * 2)
+    for view in ("m2,stays", "m2"):
+        (files.keep_dir / "view").write_text(f"uuid 1 {view}\n")
+        Addresses(files, "").forget_departed()
+    kept = {file.name: file.read_text() for file in (files.keep_dir / "peers").iterdir()}
+    assert kept == dict.fromkeys(("stays", "left-lately"), "10.0.0.7\n")

@@ -53,6 +53,7 @@ class FakeStall:
     def __post_init__(self):
         self.member = FakeMember(self.root, server_pid="100")
         self.files, self.done, self.step, self._shown = self.member.files, [], 0, ""
+        self.files.running_server = lambda: "epoch/100"
         self.files.log.write_text(self.log)
         self.files.keep_dir.mkdir(parents=True)
         self.view = ",".join(["m2", *(f"p{n}" for n in range(len(self.others)))])

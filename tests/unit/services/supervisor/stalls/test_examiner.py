@@ -279,3 +279,24 @@ def test_a_new_supervisor_keeps_the_report_of_a_stall_until_it_has_examined_it(t
     stall.poller.progress = stuck
     stall.examine()
     assert not any(map(stall.files.has, ("stalled", "reason")))
+
+
+@pytest.mark.parametrize(
+    ("kilobytes", "log"),
+    [(0, "galera-swarm: the data volume has only 0 KiB left [v1 disk-low]\n"), (65536, "")],
+)
+def test_a_running_member_reports_a_full_volume(tmp_path, kilobytes, log):
+    stall = FakeStall(tmp_path, "", "free", [], kilobytes=kilobytes)
+    stall.examine()
+    stall.examiner.report_low_space()
+    assert stall.files.log.read_text() == log
+
+
+def test_a_server_that_has_exited_is_not_killed(tmp_path):
+    """The entrypoint has gone on by then, and must keep its phase."""
+    stall = FakeStall(tmp_path, FULL, "pausing", [AHEAD, AHEAD])
+    stall.files.running_server = lambda: (
+        "" if stall.files.has("left_stalled") or stall.step > 2 else "epoch/100"
+    )
+    assert stall.examine() == "2: 503 disk-full"
+    assert stall.files.read("phase") == "joining"
