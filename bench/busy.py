@@ -50,7 +50,6 @@ def busy(bare: Stage) -> None:
         stage.note("busy", "killed member back, busy servers, 0.5.0", before)
         update_to_oldest(stack, Path(place))
         stack.program = today
-        stack.set("database.failureDetection", "tolerant")  # as in a new stack
         stack.up()
         del stage.cluster  # the members have moved to ports of their own
         with stage.attempt():

@@ -5,8 +5,7 @@ that reacts to a silent peer or a stall. Durations such as PT3S are in ISO 8601.
 """
 
 from galera_swarm.settings import provider_options
-from galera_swarm.settings.failure_detection import SILENCE_VARIABLE
-from galera_swarm.settings.model.database import Database
+from galera_swarm.settings.model.database import SILENCE_VARIABLE, Database
 
 #: Galera's own defaults, which `failureDetection: fast` shortens. Across datacenters one member relays the
 #: messages for its segment, so a dead one's connection (peer_timeout) has to be dropped well before the

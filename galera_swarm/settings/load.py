@@ -18,7 +18,6 @@ from galera_swarm.settings import (
     binary_log,
     datacenters,
     default_tls,
-    failure_detection,
     oldest_release,
     running,
     site_privileges,
@@ -82,7 +81,6 @@ def load(
         privileges=site_privileges.deployed(deployed),  # those of WordPress's database account
         fixed=sizing.runs_fixed(deployed),  # whether `database.autoSize` is off
         sizes=sizing.running_sizes(deployed),
-        fast=failure_detection.runs_fast(deployed),  # whether `database.failureDetection` is `fast`
         in_group=spread.deployed(deployed),
         bootstrapped=running.is_bootstrapped(deployed),
         ports=writers.deployed(deployed),

@@ -16,7 +16,6 @@ from galera_swarm.settings import (
     default_backup,
     default_tls,
     existing,
-    failure_detection,
     running,
     site_privileges,
     sizing,
@@ -44,7 +43,6 @@ def parse(
     unaware: bool = False,
     fixed: bool = False,
     sizes: tuple[int, int] = (0, 0),
-    fast: bool = False,
     bootstrapped: bool = False,
     privileges: Sequence[str] = (),
     in_group: Mapping[str, bool] | None = None,
@@ -60,7 +58,7 @@ def parse(
     The rest describes the deployed stack, whose values apply where the configuration sets none: its `images`
     (`running.py`), its members' `tls` (`default_tls.py`), the server of `prometheus`, the `records` of
     existing servers, WordPress's `privileges`, and whether members run without segments (`unaware`) or
-    derived sizes (`fixed`), or with `fast` failure detection, and whether the cluster is `bootstrapped`.
+    derived sizes (`fixed`), and whether the cluster is `bootstrapped`.
     in_group: whether each ordered server is in a placement group (`spread.py`).
     sizes: the members' buffer pool and connection limit (`sizing.py`).
     ports: who publishes the SQL ports (`writers.py`).
@@ -73,7 +71,6 @@ def parse(
     config, kept = running.kept(writers.settled(config, ports), images or {})
     config = default_tls.settled(running.kept_in_place(config, prometheus), tls)
     config = sizing.kept(datacenters.kept(config, unaware=unaware), fixed=fixed, sizes=sizes)
-    config = failure_detection.kept(config, fast=fast)
     config = site_privileges.kept(config, privileges)
     context = checks.Context(
         config=config,

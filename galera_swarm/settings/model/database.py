@@ -1,6 +1,6 @@
 """Section `database`: the Galera cluster, its databases and its users."""
 
-from typing import Annotated, Literal, Self
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import AfterValidator, Field, SecretStr
 
@@ -10,6 +10,9 @@ from galera_swarm.settings.model.replication import ReplicationSource
 from galera_swarm.settings.model.section import Section
 from galera_swarm.settings.pasted_text import as_written
 from galera_swarm.settings.time_zone import system_zone
+
+#: Only members with tolerant failure detection have this variable (components/galera/timeouts.py).
+SILENCE_VARIABLE: Final = "GALERA_EXTRA_SILENCE_SECONDS"
 
 
 class DatabaseSchema(Section):
@@ -179,9 +182,9 @@ class Database(Section):
     max_connections: Annotated[int, Field(ge=10, le=100000)] | None = None
     """Maximum client connections per member; derived by default, or 151 without `autoSize`."""
 
-    failure_detection: Literal["fast", "tolerant"] | None = None
-    """`tolerant`, the default for new stacks, evicts a member that is silent for 5 s. `fast` waits 1.5 s in
-    one datacenter, and can evict a member that is only overloaded."""
+    failure_detection: Literal["fast", "tolerant"] = "tolerant"
+    """`tolerant` evicts a member that is silent for 5 s. `fast` waits 1.5 s in one datacenter, and can evict
+    a member that is only overloaded."""
 
     query_statistics: bool = False
     """Record the time of statements in `performance_schema`, for `galera-swarm top-queries` and the

@@ -8,7 +8,7 @@ from galera_swarm.cli.client.hosts import hosts
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.client.readiness import fragile
 from galera_swarm.cli.operations.errors import OperationError
-from galera_swarm.settings.failure_detection import SILENCE_VARIABLE
+from galera_swarm.settings.model.database import SILENCE_VARIABLE
 
 #: The allowed seconds of paused writes (docs/explanation/guarantees.md) when one member or server fails, when
 #: it fails in a stack with long timeouts, and when all members crash.

@@ -57,9 +57,9 @@ def test_all_members_are_not_killed_if_that_may_lose_the_users_data() -> None:
 
 
 @pytest.mark.parametrize(
-    ("key", "wan", "seconds"), [("fast", False, 3), (None, False, 10), ("fast", True, 10)]
+    ("key", "wan", "seconds"), [("fast", False, 3), ("tolerant", False, 10), ("fast", True, 10)]
 )
-def test_the_targets_follow_the_members_timeouts(key: str | None, wan: bool, seconds: int) -> None:
+def test_the_targets_follow_the_members_timeouts(key: str, wan: bool, seconds: int) -> None:
     database = Database.model_validate({"failureDetection": key})
     found = plan(outputs(), [MEMBER | galera_environment(database, wan=wan)], safe=False)
     assert [step.target for step in found] == [seconds, seconds, 45, seconds, None, None]

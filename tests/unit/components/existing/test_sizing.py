@@ -76,7 +76,8 @@ def test_a_stack_with_fixed_sizes_keeps_them_until_configured(project: Project) 
     assert not {"cores", "diskMb"} & set(before.of_type(EXISTING)[0].plain["record"])
     measure(project, memory=16000)
     assert "set database.autoSize to true" in doctor(project, autoSize=False)[0]
-    assert touched(project.up(ALL, database={"myCnf": LONG_IDLE}, **SERVICES)) == {}
+    del earlier["autoSize"]
+    assert touched(project.up(ALL, database=earlier, **SERVICES)) == {}
     adopted = environment(project.up(ALL, database={"autoSize": True}, **SERVICES))
     assert (adopted["GALERA_BUFFER_POOL_MB"], adopted["GALERA_APPLIERS"]) == ("7936", "8")
     assert touched(project.up(ALL, **SERVICES)) == {}
@@ -106,9 +107,11 @@ def test_tolerance_reaches_members_and_load_balancers_with_the_users_options(pro
     assert "fastinter 1s fall 4" in balancer(engine)
 
 
-def test_a_running_stack_keeps_its_failure_detection_until_configured(project: Project) -> None:
-    for detection, checks in (("fast", "fastinter 250ms fall 2"), ("tolerant", "fastinter 1s fall 4")):
-        engine = project.up(ALL, database={"failureDetection": detection}, **SERVICES)
-        assert ("GALERA_PROVIDER_OPTIONS" in environment(engine)) == (detection == "tolerant")
-        assert checks in balancer(engine)
-        assert touched(project.up(ALL, **SERVICES)) == {}
+def test_running_members_with_fast_detection_become_tolerant_unless_it_is_chosen(project: Project) -> None:
+    fast = project.up(ALL, database={"failureDetection": "fast"}, **SERVICES)
+    assert "GALERA_PROVIDER_OPTIONS" not in environment(fast)
+    assert "fastinter 250ms fall 2" in balancer(fast)
+    tolerant = project.up(ALL, **SERVICES)
+    assert "evs.suspect_timeout=PT5S" in environment(tolerant).get("GALERA_PROVIDER_OPTIONS", "")
+    assert "fastinter 1s fall 4" in balancer(tolerant)
+    assert touched(project.up(ALL, database={"failureDetection": "tolerant"}, **SERVICES)) == {}
