@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.checks.places import quorums
 from galera_swarm.settings.datacenters import of_members
-from galera_swarm.settings.problems import Problem
+from galera_swarm.settings.problems import Problem, show
 
 
 def one_datacenter(context: Context) -> Iterator[Problem]:
@@ -38,18 +38,19 @@ def one_datacenter(context: Context) -> Iterator[Problem]:
     yield Problem(key=f"servers.{key}", text=text, is_warning=True)
 
 
-def unaware(context: Context) -> Iterator[Problem]:
-    """Warn that a running stack lacks `datacenterAware`, which is never turned on automatically for it."""
-    if context.kept_unaware and len(of_members(context.config)) > 1:
+def fast_across(context: Context) -> Iterator[Problem]:
+    """Warn of `fast` failure detection between datacenters. Only members with segments ignore that value."""
+    is_fast = context.config.database.failure_detection == "fast"
+    if is_fast and context.kept_unaware and len(of_members(context.config)) > 1:
         text = (
-            "the members are in several datacenters, but keep the timeouts and routing of a single one. Set"
-            " this to true to adapt them in a rolling restart, or to false to keep them"
+            "lets a short failure of a link between the datacenters evict members; remove it, or set"
+            " database.datacenterAware to false if they are close enough to count as one"
         )
-        yield Problem(key="database.datacenterAware", text=text, is_warning=True)
+        yield Problem(key="database.failureDetection", value=show("fast"), text=text, is_warning=True)
 
 
 _READS = (
     *("servers.datacenter", "servers.datacenters", "servers.count", "servers.overrides"),
     *("database.mode", "database.members", "database.groups", "swarm.managers"),
 )
-CHECKS = (Check(reads=_READS, find=one_datacenter), Check(reads=_READS, find=unaware))
+CHECKS = (Check(reads=_READS, find=one_datacenter), Check(reads=_READS, find=fast_across))

@@ -197,8 +197,8 @@ class Database(Section):
     """Log logins, DDL and account changes, for `galera-swarm logs NAME --audit`."""
 
     datacenter_aware: bool | None = None
-    """With members in several datacenters, use a Galera segment for each, nearby donors and readers, and WAN
-    timeouts. On for new stacks."""
+    """With members in several datacenters, use a Galera segment for each, nearby donors and readers, and
+    larger send windows. On for new stacks."""
 
     init_scripts: str | None = None
     """Directory of SQL dumps and shell scripts to run once, at the initial bootstrap; relative to the

@@ -86,16 +86,29 @@ def test_a_stack_without_segments_keeps_that_until_configured(stacks: Stacks) ->
     before = stacks.deployed({**SEVERAL, "database.datacenterAware": False})
     kept, warned = again(stacks, before, SEVERAL)
     assert touched(kept) == {}
-    assert "database.datacenterAware" in warned
-    changed, warned = again(stacks, before, {**SEVERAL, "database.datacenterAware": True})
-    assert restarted(changed) == ALL
     assert "database.datacenterAware" not in warned
+    changed, _ = again(stacks, before, {**SEVERAL, "database.datacenterAware": True})
+    assert restarted(changed) == ALL
     assert touched(again(stacks, changed, SEVERAL)[0]) == {}
 
 
-def test_a_stack_that_grows_into_a_second_datacenter_is_warned_and_not_restarted(stacks: Stacks) -> None:
-    more = {**ONE, "servers.count": 4, "servers.overrides": {"db-4": {"datacenter": "mon01"}}}
-    after, warned = again(stacks, stacks.deployed(ONE), more)
+def test_members_without_segments_wait_as_long_for_a_silent_peer(stacks: Stacks) -> None:
+    def timeouts(changes: Mapping[str, Any]) -> set[str]:
+        found = environment(stacks.deployed(changes), "galera-1")
+        options = {option for option in found["GALERA_PROVIDER_OPTIONS"].split(";") if "timeout" in option}
+        return options | {f"{name}={value}" for name, value in found.items() if "_EXTRA_" in name}
+
+    assert timeouts({**SEVERAL, "database.datacenterAware": False}) == timeouts(SEVERAL) != set()
+
+
+@pytest.mark.parametrize("detection", ["tolerant", "fast"])
+def test_growth_into_a_second_datacenter_restarts_nothing_and_warns_only_of_fast_detection(
+    stacks: Stacks, detection: str
+) -> None:
+    one = {**ONE, "database.failureDetection": detection}
+    more = {**one, "servers.count": 4, "servers.overrides": {"db-4": {"datacenter": "mon01"}}}
+    after, warned = again(stacks, stacks.deployed(one), more)
     assert restarted(after) == set()
-    assert "database.datacenterAware" in warned
-    assert "database.datacenterAware" not in again(stacks, stacks.deployed(ONE), ONE)[1]
+    assert ("database.failureDetection" in warned) == (detection == "fast")
+    assert "database.datacenterAware" not in warned
+    assert "database.failureDetection" not in again(stacks, stacks.deployed(one), one)[1]
