@@ -68,7 +68,8 @@ def parse(
     shape = read_shape(given)
     ports = ports or writers.Deployed()
     config = existing.in_order(spread.settled(shape.config, in_group or {}), records or {})
-    config, kept = running.kept(writers.settled(config, ports), images or {})
+    image = running.kept(config, images or {})[0].database.effective_image
+    config, kept = running.kept(writers.settled(config, ports, image), images or {})
     config = default_tls.settled(running.kept_in_place(config, prometheus), tls)
     config = sizing.kept(datacenters.kept(config, unaware=unaware), fixed=fixed, sizes=sizes)
     config = site_privileges.kept(config, privileges)

@@ -5,6 +5,7 @@ last day is used. Series that are not listed get no warnings. The configuration 
 """
 
 import re
+import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import date, timedelta
@@ -202,6 +203,18 @@ def concerns(product: Product, release: str, today: date, *, is_new: bool = Fals
         fixed = product.image.format(".".join(map(str, series.fixed)))
         exact = ".".join(map(str, numbers))
         yield f"{product.title} {exact} is vulnerable to {product.vulnerability}; use {fixed} or newer"
+
+
+def has_header_overflow(image: str) -> bool:
+    """Return whether an image's tag names a MariaDB whose PROXY header parser has MDEV-39564.
+
+    A tag without a patch number means the newest release of its series.
+    """
+    found = runs(image)
+    if found is None or found[0] is not PRODUCTS["mariadb"]:
+        return False
+    release = (*_numbers(found[1]), sys.maxsize)[:3]
+    return release < (10, 11, 19) or (11, 8, 0) <= release < (11, 8, 9)
 
 
 def is_later(image: str, other: str) -> bool:

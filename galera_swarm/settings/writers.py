@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from galera_swarm.settings import my_cnf
 from galera_swarm.settings.model import StackConfig, member_names, member_services
+from galera_swarm.settings.release_series import has_header_overflow
 
 #: Only the members of a single-writer stack have this variable.
 WRITERS_VARIABLE: Final = "GALERA_WRITERS"
@@ -74,12 +75,19 @@ def deployed(resources: Sequence[Mapping[str, Any]]) -> Deployed:
     )
 
 
-def settled(config: StackConfig, runs: Deployed) -> StackConfig:
-    """Return the configuration with the defaults of `loadBalancer.enabled` and `clientAddress` applied."""
+def settled(config: StackConfig, runs: Deployed, image: str) -> StackConfig:
+    """Return the configuration with the defaults of `loadBalancer.enabled` and `clientAddress` applied.
+
+    image: the one that the members will run.
+    """
     given = config.load_balancer.model_fields_set
     if "enabled" not in given and (runs.balancer_ports or len(member_names(config)) > 1):
         config = _switched_on(config, "enabled")
-    if "client_address" not in given and config.load_balancer.enabled and _passes_addresses(config, runs):
+    if (
+        "client_address" not in given
+        and config.load_balancer.enabled
+        and _passes_addresses(config, runs, image)
+    ):
         config = _switched_on(config, "client_address")
     return config
 
@@ -88,13 +96,18 @@ def _switched_on(config: StackConfig, key: str) -> StackConfig:
     return config.model_copy(update={"load_balancer": config.load_balancer.model_copy(update={key: True})})
 
 
-def _passes_addresses(config: StackConfig, runs: Deployed) -> bool:
-    """Return the default of `clientAddress`: on where an account may depend on its client's address."""
+def _passes_addresses(config: StackConfig, runs: Deployed, image: str) -> bool:
+    """Return the default of `clientAddress`: on where an account may depend on its client's address.
+
+    A running stack may have such accounts that are not declared. That alone does not justify exposing a
+    vulnerable parser: providers/galera/host_accounts.py stops the run if there are any.
+    """
     if runs.balancer_ports:
         return runs.client_address
     database = config.database
     options = {my_cnf.plain_name(option) for option in my_cnf.read(database.my_cnf)}
     is_possible = database.flavor == "mariadb" and options.isdisjoint(my_cnf.OWNED_WITH_CLIENT_ADDRESS)
     is_running = runs.is_in_use or runs.members_must_release(config)
+    may_have_hosts = is_running and not has_header_overflow(image)
     has_hosts = any(user.host != "%" for user in database.users)
-    return config.is_single_writer and is_possible and (is_running or has_hosts)
+    return config.is_single_writer and is_possible and (may_have_hosts or has_hosts)

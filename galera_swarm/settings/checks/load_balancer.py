@@ -4,10 +4,11 @@ import re
 from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv4Network
 
-from galera_swarm.settings.checks import images, names
+from galera_swarm.settings.checks import names
 from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.model import StackConfig
 from galera_swarm.settings.problems import Problem, show
+from galera_swarm.settings.release_series import has_header_overflow
 
 #: The oldest HAProxy that supports all directives of our configuration.
 OLDEST_HAPROXY = (2, 6)
@@ -74,8 +75,7 @@ def client_address(context: Context) -> Iterator[Problem]:
     elif config.database.flavor != "mariadb":
         yield Problem(key=key, text="needs database.flavor mariadb")
     elif overlay := names.ipv4_network(config.network.subnet):
-        release = images.version(config.database.effective_image, "mariadb")
-        if release and (release < (10, 11, 19) or (11, 8, 0) <= release < (11, 8, 9)):
+        if has_header_overflow(config.database.effective_image):
             text = "lets clients reach a header parser with a known overflow (MDEV-39564); upgrade MariaDB"
             yield Problem(key=key, text=text, is_warning=True)
         users = config.database.users

@@ -48,7 +48,8 @@ class LoadBalancer(Service):
     client_address: Annotated[bool, _OPEN] = False
     """Pass each client's address to the members, by the PROXY protocol. A user's `host` then has to match the
     client, which can forge its address. Deployed load balancers keep what they have. For new ones with
-    `database.writers: one`, it is on if the stack is already running or a user has a `host`."""
+    `database.writers: one`, it is on if a user has a `host`, or if the stack already runs a MariaDB without
+    MDEV-39564."""
 
     public: tuple[PortName, ...] = ()
     """Ports to open on the public interface too."""

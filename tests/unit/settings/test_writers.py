@@ -55,6 +55,10 @@ def test_the_load_balancers_and_the_members_port(
         (ANY_HOST, MEMBERS_ONLY, True),
         (ANY_HOST, replace(MEMBERS_ONLY, is_in_use=False), True),
         (ANY_HOST, MOVED, True),
+        ({**ANY_HOST, "database.image": "mariadb:11.8.8"}, MEMBERS_ONLY, False),
+        ({**ANY_HOST, "database.image": "mariadb:10.11.18"}, MOVED, False),
+        ({**ANY_HOST, "database.image": "mariadb:10.11"}, MEMBERS_ONLY, True),
+        ({"database.image": "mariadb:11.8.8"}, MEMBERS_ONLY, True),
         ({}, NEW, True),
         ({}, BESIDE, False),
         (ANY_HOST, replace(IN_FRONT, client_address=True), True),
@@ -67,6 +71,13 @@ def test_the_load_balancers_and_the_members_port(
 )
 def test_the_default_of_client_address(changes: dict[str, Any], runs: Deployed, is_on: bool) -> None:
     assert sound(spoil(changes), ports=runs).load_balancer.client_address is is_on
+
+
+def test_the_default_exposes_no_vulnerable_parser_of_a_kept_image() -> None:
+    raw = spoil({**ANY_HOST, "database.image": None})
+    settings = sound(raw, ports=MEMBERS_ONLY, images={"database.image": "mariadb:11.8.8"})
+    assert not settings.load_balancer.client_address
+    assert settings.warnings == ()
 
 
 test_refuses = each_refused(
