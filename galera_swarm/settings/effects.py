@@ -201,8 +201,8 @@ _DELETES = (
         Effect.DELETES,
         "Switching a service off leaves its data unused until it is switched on again. Consul's keys and"
         " Aerospike's in-memory records are deleted. Switching Consul or backups restarts the members;"
-        " switching monitoring restarts load balancers and agents. Members also restart if the freed memory"
-        " raises a [derived size](sizing.md).",
+        " switching monitoring restarts load balancers and agents. Members also restart if the service's"
+        " memory changes a [derived size](sizing.md).",
         *(
             f"{section}: enabled"
             for section in ("etcd", "consul", "aerospike", "wordpress", "backup", "monitoring")

@@ -45,11 +45,10 @@ def environment(config: StackConfig, measured: Mapping[str, Hardware] | None = N
     """Return the variables for services/galera/server/flavor.sh. `measured` describes existing servers."""
     database, measured = config.database, measured or {}
     memory = {name: hardware.memory_mb for name, hardware in measured.items()}
-    pool = buffer_pool_mb(config, memory)
+    pool, connections = _within_budget(config, memory)
     sizes = {"GALERA_BUFFER_POOL_MB": pool, "GALERA_MAX_CONNECTIONS": FIXED_CONNECTIONS}
     if database.auto_size is not False:
-        pool, connections = _within_budget(config, pool, memory)
-        sizes = {"GALERA_BUFFER_POOL_MB": pool} | _derived(config, pool, connections, measured)
+        sizes |= _derived(config, pool, connections, measured)
     if database.max_connections:
         sizes["GALERA_MAX_CONNECTIONS"] = database.max_connections
     if database.gcache_mb:
@@ -58,24 +57,34 @@ def environment(config: StackConfig, measured: Mapping[str, Hardware] | None = N
     return {name: str(value) for name, value in sizes.items()}
 
 
-def _within_budget(config: StackConfig, pool: int, memory: Mapping[str, int]) -> tuple[int, int]:
-    """Return the buffer pool, of at most `pool`, and the connections.
+def _within_budget(config: StackConfig, memory: Mapping[str, int]) -> tuple[int, int]:
+    """Return the buffer pool and the derived connections.
 
-    Running members keep larger sizes, since clients may use every connection, and enabling a service should
-    restart no member. That ends with another pool, or once the connections would not even fit without our
-    other services and the reserve.
+    Running members keep a higher connection limit, since clients may use every connection. A default pool
+    makes room for them, with up to half of its size. They are given up only with a pool that the user has
+    changed, or on a smaller server: where they no longer fit even without other services and the reserve.
     """
-    database, found = config.database, budget(config, memory)
+    database, found, most = config.database, budget(config, memory), buffer_pool_mb(config, memory)
     if not found:
-        return pool, FIXED_CONNECTIONS
-    running_pool, running_connections = database.running_sizes
-    if database.buffer_pool_mb is None:
-        steps = (found.room - min(FIXED_CONNECTIONS * CONNECTION_MB, found.room // 3)) // BUFFER_POOL_STEP_MB
-        pool = min(pool, max(max(1, steps) * BUFFER_POOL_STEP_MB, running_pool * (running_pool <= pool)))
-    connections = (found.room - pool) // CONNECTION_MB
-    if pool == running_pool and running_connections * CONNECTION_MB <= found.alone + found.reserve - pool:
-        connections = max(connections, running_connections)
-    return pool, _between(25, min(connections, max(FIXED_CONNECTIONS, pool // 4)), 2000)
+        return most, FIXED_CONNECTIONS
+    pool, is_default = most, database.buffer_pool_mb is None
+    if is_default:
+        pool = min(most, _in_steps(found.room - min(FIXED_CONNECTIONS * CONNECTION_MB, found.room // 3)))
+    fitting = (found.room - pool) // CONNECTION_MB
+    connections = _between(25, min(fitting, max(FIXED_CONNECTIONS, pool // 4)), 2000)
+    running_pool, running = database.running_sizes
+    is_derived = database.auto_size is not False and not database.max_connections
+    has_room = running * CONNECTION_MB <= found.alone + found.reserve - running_pool
+    is_same_pool = running_pool <= most if is_default else running_pool == most
+    if not (is_derived and has_room and is_same_pool and running > connections):
+        return pool, connections
+    if is_default:
+        pool = min(pool, _in_steps(max(pool // 2, found.room - running * CONNECTION_MB)))
+    return pool, running
+
+
+def _in_steps(size_mb: int) -> int:
+    return max(1, size_mb // BUFFER_POOL_STEP_MB) * BUFFER_POOL_STEP_MB
 
 
 def _derived(

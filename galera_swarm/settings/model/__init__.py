@@ -389,8 +389,8 @@ def smallest_memory_mb(servers: Iterable[Server]) -> int | None:
 def buffer_pool_mb(config: StackConfig, measured_mb: Mapping[str, int] | None = None) -> int:
     """Return the InnoDB buffer pool of each member in MB: as configured, or half of what the member may use.
 
-    Members on one server share its memory. measured_mb: that of existing servers, by their names. With
-    `database.autoSize`, `sizing.py` may lower the default.
+    Members on one server share its memory. measured_mb: that of existing servers, by their names.
+    `sizing.py` may lower the default.
     """
     if config.database.buffer_pool_mb is not None:
         return config.database.buffer_pool_mb

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from galera_swarm.settings import changes, sizing
-from galera_swarm.settings.memory import SUPERVISION_MB, SYSTEM_MB, services_mb
+from galera_swarm.settings.memory import SUPERVISION_MB, SYSTEM_MB, budget, services_mb
 from tests.unit.services.supervisor.fake_kernel import kernel_with
 from tests.unit.settings.config import NO_BACKUPS, SITE, problems_of, sound, spoil
 
@@ -59,27 +59,55 @@ def test_services_on_a_members_server_take_room_from_connections(
 @pytest.mark.parametrize(
     ("given", "running", "wanted"),
     [
-        ({}, (2048, 288), (2048, 288)),
-        ({"servers.memoryMb": 2048}, (1024, 96), (1024, 96)),
+        ({}, (2048, 288), (1536, 288)),
+        ({"servers.memoryMb": 2048}, (1024, 96), (384, 96)),
         (SITE, (0, 0), (1920, 158)),
-        (SITE, (2048, 190), (2048, 190)),
-        ({**SITE, **MONITORING}, (1920, 158), (1920, 158)),
+        (SITE, (2048, 190), (1792, 190)),
+        ({}, (1792, 190), (2048, 190)),
+        ({**SITE, **MONITORING}, (1920, 158), (1664, 158)),
         (NO_BACKUPS, (2048, 190), (2048, 286)),
         ({"database.maxConnections": 100}, (2048, 288), (2048, 100)),
+        ({"database.bufferPoolMb": 2048}, (2048, 288), (2048, 288)),
         ({"database.bufferPoolMb": 2304}, (2048, 288), (2304, 126)),
         ({"servers.memoryMb": 2048}, (2048, 288), (512, 78)),
         ({"database.bufferPoolMb": 2048}, (2048, 512), (2048, 190)),  # on a smaller server
+        ({**SITE, "database.autoSize": False}, (2048, 151), (1920, 151)),
     ],
 )
-def test_running_members_keep_larger_sizes_until_their_pool_or_memory_changes(
+def test_running_members_keep_their_connections_and_a_default_pool_makes_room(
     given: dict[str, Any], running: tuple[int, int], wanted: tuple[int, int]
 ) -> None:
     assert sizes(given, running) == wanted
+    assert sizes(given, wanted) == wanted, "the next run changes nothing"
 
 
-def test_kept_connections_that_do_not_fit_get_a_warning() -> None:
-    (warning,) = sound(sizes=(2048, 288)).warnings
+@pytest.mark.parametrize("memory", [2048, 3072, 4096, 8192, 16384, 65536])
+@pytest.mark.parametrize("given", [{}, NO_BACKUPS, MONITORING, {**SITE, **MONITORING}])
+def test_the_connections_of_0_7_0_stay_and_fit(memory: int, given: dict[str, Any]) -> None:
+    given, half = {**given, "servers.memoryMb": memory}, memory // 2
+    before = min((memory - SYSTEM_MB - half - 128) * 3 // 16, max(151, half // 4), 2000)
+    pool, connections = sizes(given, (half, before))
+    found = budget(sound(spoil(given), images={}).config)
+    assert found
+    assert connections >= before
+    assert pool + 4 * connections <= found.room or pool == 128
+    assert sizes(given, (pool, connections)) == (pool, connections)
+
+
+def test_the_update_leaves_no_warning_about_connections() -> None:
+    assert sound(sizes=(2048, 288)).warnings == ()
+
+
+def test_kept_connections_that_do_not_fit_beside_a_chosen_pool_get_a_warning() -> None:
+    (warning,) = sound(spoil({"database.bufferPoolMb": 2048}), sizes=(2048, 288)).warnings
     assert "is 288, but only 190 busy connections fit" in warning.text
+
+
+def test_the_pool_gives_up_at_most_half_for_connections() -> None:
+    given = {"backup.memoryMb": 2048}
+    assert sizes(given) == (1024, 158)
+    assert sizes(given, (2048, 288)) == (512, 288)
+    assert "only 286 busy connections" in sound(spoil(given), sizes=(2048, 288)).warnings[0].text
 
 
 @pytest.mark.parametrize(
