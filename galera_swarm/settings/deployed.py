@@ -9,7 +9,7 @@ from pulumi.runtime.proto import resource_pb2
 from pulumi.runtime.rpc import deserialize_properties, is_rpc_secret, unwrap_rpc_secret
 from pulumi.runtime.settings import get_monitor
 
-from galera_swarm.settings import changes, default_tls, existing, running, site_privileges, stored
+from galera_swarm.settings import changes, default_tls, existing, running, stored
 from galera_swarm.settings.spread import GUEST
 
 STACK = "pulumi:pulumi:Stack"
@@ -19,7 +19,7 @@ _RESOURCE_TYPES = {STACK, GUEST, "pulumi-python:dynamic/ssh:HostKey", changes.RE
     running.RESOURCE_TYPES,
     default_tls.RESOURCE_TYPES,
     existing.RESOURCE_TYPES,
-    site_privileges.RESOURCE_TYPES,
+    {"pulumi-python:dynamic/galera:DatabaseUser"},  # for components/galera/sql_objects.py
 )
 
 

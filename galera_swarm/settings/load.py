@@ -20,7 +20,6 @@ from galera_swarm.settings import (
     default_tls,
     oldest_release,
     running,
-    site_privileges,
     sizing,
     spread,
     writers,
@@ -78,7 +77,6 @@ def load(
         prometheus=running.prometheus_server(deployed),  # the name of its server
         records=records(deployed),  # each existing server's login, address and number
         unaware=datacenters.runs_unaware(deployed),  # whether no member has a datacenter's Galera segment
-        privileges=site_privileges.deployed(deployed),  # those of WordPress's database account
         fixed=sizing.runs_fixed(deployed),  # whether `database.autoSize` is off
         sizes=sizing.running_sizes(deployed),
         in_group=spread.deployed(deployed),

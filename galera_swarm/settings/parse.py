@@ -17,7 +17,6 @@ from galera_swarm.settings import (
     default_tls,
     existing,
     running,
-    site_privileges,
     sizing,
     spread,
     writers,
@@ -44,7 +43,6 @@ def parse(
     fixed: bool = False,
     sizes: tuple[int, int] = (0, 0),
     bootstrapped: bool = False,
-    privileges: Sequence[str] = (),
     in_group: Mapping[str, bool] | None = None,
     ports: writers.Deployed | None = None,
     today: date | None = None,
@@ -57,8 +55,8 @@ def parse(
     endpoint is local). extra_checks: checks that may use the network; each runs only if its keys are valid.
     The rest describes the deployed stack, whose values apply where the configuration sets none: its `images`
     (`running.py`), its members' `tls` (`default_tls.py`), the server of `prometheus`, the `records` of
-    existing servers, WordPress's `privileges`, and whether members run without segments (`unaware`) or
-    derived sizes (`fixed`), and whether the cluster is `bootstrapped`.
+    existing servers, whether members run without segments (`unaware`) or derived sizes (`fixed`), and
+    whether the cluster is `bootstrapped`.
     in_group: whether each ordered server is in a placement group (`spread.py`).
     sizes: the members' buffer pool and connection limit (`sizing.py`).
     ports: who publishes the SQL ports (`writers.py`).
@@ -72,7 +70,6 @@ def parse(
     config, kept = running.kept(writers.settled(config, ports, image), images or {})
     config = default_tls.settled(running.kept_in_place(config, prometheus), tls)
     config = sizing.kept(datacenters.kept(config, unaware=unaware), fixed=fixed, sizes=sizes)
-    config = site_privileges.kept(config, privileges)
     context = checks.Context(
         config=config,
         stack=stack,

@@ -4,6 +4,7 @@ from typing import Annotated, ClassVar, Literal
 
 from pydantic import Field, SecretStr
 
+from galera_swarm.settings.grants import OF_APPLICATION
 from galera_swarm.settings.model.section import Section
 from galera_swarm.settings.model.service import Service
 
@@ -100,9 +101,8 @@ class WordPress(Service):
     database: str = "wordpress"
     """Name of the site's database and user."""
 
-    privileges: Annotated[tuple[str, ...], Field(min_length=1)] = ()
-    """SQL privileges of that user on that database. A running site keeps its own; a new site may not create
-    views, triggers or events."""
+    privileges: Annotated[tuple[str, ...], Field(min_length=1)] = OF_APPLICATION
+    """SQL privileges of that user on that database. The default allows no views, triggers or events."""
 
     table_prefix: str = "wp_"
     """Prefix of the site's tables. Set it for an imported site; it renames no table."""

@@ -92,9 +92,7 @@ def test_doctor_learns_who_shares_the_ids_of_a_container() -> None:
     assert [line for line in on_host if line.split()[0] in in_containers] == ["65534:65534 sleep"]
 
 
-def test_a_new_site_has_limited_privileges_and_a_running_site_keeps_its_own(
-    stack: Stack, outputs: dict[str, Any]
-) -> None:
+def test_a_site_has_limited_privileges_unless_others_are_set(stack: Stack, outputs: dict[str, Any]) -> None:
     risky = "SELECT Create_view_priv, Trigger_priv, Event_priv FROM mysql.db WHERE User = 'wordpress'"
     member, password = endpoints_of(outputs)[0], outputs["databaseRootPassword"]
     assert ask(member, password, risky) == [("N", "N", "N")]
@@ -104,4 +102,5 @@ def test_a_new_site_has_limited_privileges_and_a_running_site_keeps_its_own(
     stack.set(
         "wordpress", {key: value for key, value in stack.config["wordpress"].items() if key != "privileges"}
     )
-    assert [urn for urns in stack.changes().values() for urn in urns if "wordpress" in urn] == []
+    stack.up()
+    assert ask(member, password, risky) == [("N", "N", "N")]

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from galera_swarm.settings import grants, site_privileges
+from galera_swarm.settings import grants
 from tests.unit.settings.config import SITE, sound, spoil
 
 GRANT = "database.users[0].grants[0]"
@@ -55,31 +55,7 @@ def test_the_manual_has_the_default_list() -> None:
     )
 
 
-def account(privilege: str, name: str = "wordpress-sql-wordpress-any") -> dict[str, Any]:
-    outputs = {"user": "wordpress", "grants": [{"on": "wordpress.*", "privileges": [privilege]}]}
-    return {"type": "pulumi-python:dynamic/galera:DatabaseUser", "urn": f"urn::{name}", "outputs": outputs}
-
-
-COMPONENT = {"type": "galera-swarm:galera:SqlObjects", "urn": "urn::wordpress-sql"}
-DECLARED = {**COMPONENT, "outputs": {"declaredUsers": {"wordpress@%": account("ALL")["outputs"]["grants"]}}}
-
-
-@pytest.mark.parametrize(
-    ("state", "written", "expected"),
-    [
-        ([], None, grants.OF_APPLICATION),
-        ([account("ALL", "sql-wordpress-any")], None, grants.OF_APPLICATION),
-        ([COMPONENT], None, grants.OF_APPLICATION),
-        ([COMPONENT, account("ALL")], None, ("ALL",)),
-        ([DECLARED, account("SELECT")], None, ("ALL",)),
-        ([DECLARED, account("ALL")], ["SELECT"], ("SELECT",)),
-    ],
-    ids=["new", "another user", "interrupted", "early release", "drift after a refresh", "asked for"],
-)
-def test_a_running_site_loses_no_privilege_unasked(
-    state: list[dict[str, Any]], written: list[str] | None, expected: tuple[str, ...]
-) -> None:
-    raw = spoil({**SITE, "wordpress.privileges": written})
-    settings = sound(raw, privileges=site_privileges.deployed(state))
-    assert settings.wordpress.privileges == expected
-    assert [warning.key for warning in settings.warnings] == ["wordpress.privileges"] * ("ALL" in expected)
+@pytest.mark.parametrize(("written", "warned"), [(None, []), (["ALL"], ["wordpress.privileges"])])
+def test_a_site_is_warned_of_like_a_user(written: list[str] | None, warned: list[str]) -> None:
+    settings = sound(spoil({**SITE, "wordpress.privileges": written}))
+    assert [warning.key for warning in settings.warnings] == warned
