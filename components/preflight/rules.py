@@ -229,10 +229,6 @@ def suitability(server: Contact, private_ip: str, settings: Settings) -> Iterato
     if private_ip and ip_address(private_ip).is_global and not settings.network.encrypted:
         problem = f"the cluster would replicate over the public address {private_ip}"
         yield Finding(name, "address", problem, "set privateIp, or network.encrypted", is_warning=True)
-    consul = settings.config.consul
-    if consul.enabled and not consul.recursors and facts.all("nameserver") == ["127.0.0.53"]:
-        problem = "it uses systemd-resolved, so its Consul agent will answer only for Consul's own names"
-        yield Finding(name, "DNS", problem, "set consul.recursors to your DNS servers", is_warning=True)
     if _swarm_state(server) != "inactive":
         return  # its data is in use, and `ownership` refuses it
     volume = f"{settings.database.cluster_name}-data"

@@ -52,7 +52,6 @@ tell_network() {
     echo "${address%/*} $interface $(cat "/sys/class/net/$interface/mtu")"
   done | tell address
   ip -4 route show | tell route
-  awk '$1 == "nameserver" { print $2 }' /etc/resolv.conf | tell nameserver
   ss -H -lntup | tell listener
   ! ufw status | grep -q '^Status: active' || echo ufw | tell firewall
   ! systemctl -q is-active firewalld || echo firewalld | tell firewall

@@ -5,7 +5,6 @@ from collections.abc import Iterator
 
 from galera_swarm.settings.checks import names
 from galera_swarm.settings.checks.check import Check, Context
-from galera_swarm.settings.checks.existing import for_ordered_servers
 from galera_swarm.settings.checks.sharing import MEMBERS
 from galera_swarm.settings.model import member_services
 from galera_swarm.settings.model.consul import DNS_PORT
@@ -50,24 +49,6 @@ def recursors(context: Context) -> Iterator[Problem]:
             yield Problem(key=f"consul.recursors[{index}]", value=show(address), text=text)
 
 
-def default_recursors(context: Context) -> Iterator[Problem]:
-    """Warn if Consul has no recursors on Ubuntu.
-
-    On Ubuntu an agent sees only the stub of systemd-resolved, which may ask Consul in turn.
-    """
-    consul, servers = context.config.consul, context.config.servers.expanded
-    if (
-        consul.enabled
-        and not consul.recursors
-        and any((server.os or "").startswith("UBUNTU") for server in servers)
-    ):
-        text = (
-            "is not set, so on Ubuntu the agents answer only for Consul's own names; if clients use an agent"
-            " as their only DNS server, list your DNS servers here"
-        )
-        yield Problem(key="consul.recursors", text=text, is_warning=True)
-
-
 def resolver(context: Context) -> Iterator[Problem]:
     """Require port 53 if the servers resolve through Consul, since resolv.conf cannot name a port."""
     consul = context.config.consul
@@ -99,9 +80,6 @@ CHECKS = (
     Check(reads=("consul.datacenter", "consul.domain"), find=naming),
     Check(reads=("consul.enabled", "consul.domain", "servers.domain"), find=domain_of_its_own),
     Check(reads=(), find=recursors),
-    *for_ordered_servers(
-        Check(reads=("consul.enabled", "consul.recursors", "servers"), find=default_recursors)
-    ),
     Check(reads=("consul.resolver", "consul.ports.dns"), find=resolver),
     Check(reads=("consul.enabled", *MEMBERS), find=health_answers),
 )

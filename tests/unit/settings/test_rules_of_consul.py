@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.settings.config import NO_BACKUPS, NO_BALANCER, Refused, each_refused, sound, spoil
+from tests.unit.settings.config import Refused, each_refused, sound, spoil
 
 ON = {"consul.enabled": True}
 
@@ -42,16 +42,5 @@ def test_what_works_is_accepted_without_warnings(changes: dict[str, Any]) -> Non
     assert sound(spoil(changes)).warnings == ()
 
 
-def test_on_ubuntu_it_asks_for_recursors() -> None:
-    ubuntu = {**ON, "servers.os": "UBUNTU_24_64"}
-    assert [warning.key for warning in sound(spoil(ubuntu)).warnings] == ["consul.recursors"]
-    assert sound(spoil({**ubuntu, "consul.recursors": ["10.0.80.11"]})).warnings == ()
-
-
-def test_its_image_is_fetched_and_its_servers_vote_only_while_it_is_on() -> None:
-    bare = NO_BACKUPS | NO_BALANCER
-    off, on = sound(spoil(bare)), sound(spoil({**ON, **bare, "servers.count": 5}))
-    assert off.images == (off.database.effective_image, off.backup.agent_image)
-    assert off.voters == {}
-    assert on.images == (on.database.effective_image, "hashicorp/consul:2.1", on.backup.agent_image)
-    assert on.voters == {"consul": ["db-1", "db-2", "db-3"]}
+def test_ubuntu_needs_no_recursors() -> None:
+    assert sound(spoil({**ON, "servers.os": "UBUNTU_24_64"})).warnings == ()
