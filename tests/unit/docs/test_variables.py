@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-PAGE = (ROOT / "docs/reference/environment.md").read_text()
+PAGE = "".join((ROOT / "docs" / part / "environment.md").read_text() for part in ("reference", "internals"))
 #: It shows the swarm that a file in a volume has changed; nobody reads it.
 SET_ONLY = {"GALERA_SWARM_SETTINGS"}
 

@@ -122,7 +122,8 @@ def test_the_error_gives_the_fix_and_no_secret(capsys, monkeypatch, line, advice
 
 
 def test_the_variables_that_are_read_reach_the_environment():
-    page = (ROOT / "docs/reference/environment.md").read_text().partition("## For tests")[0]
+    pages = ((ROOT / "docs" / part / "environment.md").read_text() for part in ("reference", "internals"))
+    page = "".join(pages).partition("## For tests")[0]
     documented = set(re.findall(r"`((?:GALERA_SWARM|SL)_\w+)`", page))
     assert documented == {name for name in variables.NAMES if name.startswith(("GALERA_SWARM_", "SL_"))}
     for name in (*documented, "PULUMI_HOME", "AWS_PROFILE", "RESTIC_PASSWORD_FILE", "https_proxy"):
