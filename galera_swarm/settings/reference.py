@@ -17,6 +17,8 @@ _TYPES = (
     ("^true or false", "boolean"),
     ("^secret text", "secret"),
 )
+#: These keys repeat those of `servers`, so they share one row.
+_OVERRIDE = "servers.overrides.<name>."
 
 
 def markdown() -> str:
@@ -27,17 +29,25 @@ def markdown() -> str:
             lines += ["", f"### `{key.path[0]}`", "", key.field.description or "", ""]
             lines += ["| Key | Type | Default | Change | Meaning |", "| --- | --- | --- | --- | --- |"]
             continue
+        if key.name.startswith(_OVERRIDE):
+            continue
+        meaning = " ".join((key.field.description or "").split())
         cells = (
             f"`{key.name}`",
             _kind(key),
             _default(key),
             effect_of(key.name) or "",
-            " ".join((key.field.description or "").split()),
+            f"{meaning} {_overridable()}" if key.name == "servers.overrides" else meaning,
         )
         lines.append("| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |")
     lines += ["", "## Effects of changes", "", "| Keys | Change | Details |", "| --- | --- | --- |"]
     lines += [f"| {_listed(rule.keys)} | {rule.effect} | {rule.text} |" for rule in RULES]
     return "\n".join(lines).strip() + "\n"
+
+
+def _overridable() -> str:
+    names = [f"`{key.path[-1]}`" for key in schema.all_keys() if key.name.startswith(_OVERRIDE)]
+    return f"Each of these replaces the key of the same name above, and has its effect: {', '.join(names)}."
 
 
 def _listed(keys: tuple[str, ...]) -> str:
