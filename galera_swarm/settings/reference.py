@@ -17,8 +17,13 @@ _TYPES = (
     ("^true or false", "boolean"),
     ("^secret text", "secret"),
 )
-#: These keys repeat those of `servers`, so they share one row.
-_OVERRIDE = "servers.overrides.<name>."
+#: Keys that repeat those of another section have no rows: the row of their own section names them.
+_REPEATED = {
+    "servers.overrides": "Each of these replaces the key of the same name above, and has its effect",
+    "backup.restoreFrom": "These are as in `backup.to`",
+}
+#: These differ from their namesakes, or have none.
+_OWN_ROWS = ("backup.restoreFrom.path", "backup.restoreFrom.password", "backup.restoreFrom.clusterName")
 
 
 def markdown() -> str:
@@ -29,15 +34,14 @@ def markdown() -> str:
             lines += ["", f"### `{key.path[0]}`", "", key.field.description or "", ""]
             lines += ["| Key | Type | Default | Change | Meaning |", "| --- | --- | --- | --- | --- |"]
             continue
-        if key.name.startswith(_OVERRIDE):
+        if row_of(key.name) != key.name:
             continue
-        meaning = " ".join((key.field.description or "").split())
         cells = (
             f"`{key.name}`",
             _kind(key),
             _default(key),
             effect_of(key.name) or "",
-            f"{meaning} {_overridable()}" if key.name == "servers.overrides" else meaning,
+            _meaning(key),
         )
         lines.append("| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |")
     lines += ["", "## Effects of changes", "", "| Keys | Change | Details |", "| --- | --- | --- |"]
@@ -45,9 +49,18 @@ def markdown() -> str:
     return "\n".join(lines).strip() + "\n"
 
 
-def _overridable() -> str:
-    names = [f"`{key.path[-1]}`" for key in schema.all_keys() if key.name.startswith(_OVERRIDE)]
-    return f"Each of these replaces the key of the same name above, and has its effect: {', '.join(names)}."
+def row_of(name: str) -> str:
+    """Return the key whose row describes this one."""
+    section = next((section for section in _REPEATED if name.startswith(f"{section}.")), name)
+    return name if name in _OWN_ROWS else section
+
+
+def _meaning(key: schema.Key) -> str:
+    meaning = " ".join((key.field.description or "").split())
+    if key.name not in _REPEATED:
+        return meaning
+    within = [other for other in schema.all_keys() if row_of(other.name) == key.name != other.name]
+    return f"{meaning} {_REPEATED[key.name]}: {', '.join(f'`{other.path[-1]}`' for other in within)}."
 
 
 def _listed(keys: tuple[str, ...]) -> str:

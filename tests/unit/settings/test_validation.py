@@ -91,10 +91,9 @@ def test_the_reference_has_a_line_for_every_key_with_its_meaning() -> None:
         if len(key.path) == 1:
             assert f"### `{name}`" in lines
             continue
-        is_override = name.startswith("servers.overrides.")
-        row = "servers.overrides" if is_override else name
+        row = reference.row_of(name)
         (line,) = [line for line in lines if line.startswith(f"| `{row}` |")]
-        assert not is_override or f"`{key.path[-1]}`" in line
+        assert row == name or f"`{key.path[-1]}`" in line
         assert line.split(" | ")[4].rstrip(" |"), name
         assert line.count(" | ") == 4
     assert "| `cloud.apiKey` | secret | required |" in "\n".join(lines)
