@@ -429,7 +429,7 @@ MODULES = (
     Module("services/running_service", 1, 7, "providers/swarm/running_service.py", "services"),
     Module("services/standby", 18, 21, _STANDBY),
     Module("services/three_to_five_to_three", 9, 8, f"{_ETCD} {_CONSUL}", "services"),
-    Module("services/access", 6, 33, "settings/ports.py settings/site_privileges.py tests/manual_ports.py"),
+    Module("services/access", 6, 33, "settings/ports.py settings/model/wordpress.py tests/manual_ports.py"),
     Module("services/tls_for_all", 12, 3, "components/galera/tls.py settings/default_tls.py"),
     # Clients that must not notice a change.
     Module("front/equal_members", 5, 14, f"{_BALANCER} {_HOMOGENEOUS}", alone=True),
