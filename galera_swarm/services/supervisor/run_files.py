@@ -42,6 +42,10 @@ STALLED = "stalled"
 LOCKED = "locked"
 #: This exists while flow control is relaxed for such a lock.
 RELAXED = "relaxed"
+#: With a peer's UUID, this exists while that peer is Primary on its lifeline.
+LIFELINE = "lifeline-"
+#: This holds the UUID that this member has evicted last.
+EVICTED = "evicted"
 #: This holds the address of the joiner whose donor this member is.
 GIVES = "gives"
 #: While the server is nearly full, this holds the scripts' login for the extra port.

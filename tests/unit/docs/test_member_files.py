@@ -8,14 +8,14 @@ from tests.unit.docs.pages import ROOT
 #: Temporary files have an extension, or one of these names.
 TEMPORARY = {"errors", "home", "login", "refusal"}
 #: The supervisor names a file in a call of RunFiles, in a path, or in a constant of run_files.py.
-_IN_PYTHON = r'(?:\b(?:files|self)\.(?:read|has|flag)\(|\.(?:run|keep)_dir / )"([\w-]+)"'
+_IN_PYTHON = r'(?:\b(?:files|self)\.(?:read|lines|has|flag|write)\(|\.(?:run|keep)_dir / )"([\w-]+)"'
 
 
 def supervisors_files() -> set[str]:
     directory = ROOT / "galera_swarm/services/supervisor"
-    code = "\n".join(path.read_text() for path in directory.glob("*.py"))
+    code = "\n".join(path.read_text() for path in directory.rglob("*.py"))
     constants = {value for name, value in vars(run_files).items() if name.isupper()}
-    return constants | set(re.findall(_IN_PYTHON, code))
+    return {name for name in constants if re.fullmatch(r"[\w-]+", name)} | set(re.findall(_IN_PYTHON, code))
 
 
 def test_the_page_matches_the_scripts_and_the_supervisor() -> None:

@@ -17,15 +17,11 @@ from galera_swarm.services.supervisor.member import Peer
 from galera_swarm.services.supervisor.peers import Exchange
 from galera_swarm.services.supervisor.provider import Provider
 from galera_swarm.services.supervisor.reports import Reports
-from galera_swarm.services.supervisor.run_files import RunFiles
+from galera_swarm.services.supervisor.run_files import EVICTED, LIFELINE, RunFiles
 
 _GALERA_PORT, _KNOCKS = 4567, 15
 #: After three missed heartbeats a peer no longer counts as Primary. After ten such waits, it is given up.
 _SILENT_SECONDS, _MAX_SILENCES = 6, 10
-#: With a peer's UUID, this file exists while that peer is Primary on its lifeline.
-_ALIVE = "lifeline-"
-#: This file holds the UUID that this member has evicted last.
-_EVICTED = "evicted"
 _PERIOD = "evs.join_retrans_period"
 
 
@@ -53,7 +49,7 @@ class Lifelines:
         self._files, self._exchange, self._provider, self._sleep = files, exchange, provider, sleep
         self._threads: dict[str, threading.Thread] = {}
         self._deciding = threading.Lock()  # Two peers may die together.
-        for outdated in files.run_dir.glob(f"{_ALIVE}*"):
+        for outdated in files.run_dir.glob(f"{LIFELINE}*"):
             outdated.unlink()
 
     def follow_view(self) -> None:
@@ -84,7 +80,7 @@ class Lifelines:
         except OSError:
             return False
         finally:
-            self._files.flag(_ALIVE + peer.uuid, is_set=False)
+            self._files.flag(LIFELINE + peer.uuid, is_set=False)
 
     def _await_end(self, lifeline: socket.socket, peer: Peer) -> bool:
         """Each heartbeat is a line with the peer's phase."""
@@ -99,7 +95,7 @@ class Lifelines:
                 phases, silences = b"", silences + 1
             except ConnectionResetError:
                 return True
-            files.flag(_ALIVE + peer.uuid, is_set=phases.split()[-1:] == [b"primary"])
+            files.flag(LIFELINE + peer.uuid, is_set=phases.split()[-1:] == [b"primary"])
         return False
 
     def has_exited(self, peer: Peer, knock: Callable[[str], Knock] = knock) -> bool:
@@ -122,12 +118,12 @@ class Lifelines:
         files, period = self._files, self._files.provider_option(_PERIOD)
         with self._deciding:
             others = [other.uuid for other in self._others()]
-            alive = [uuid for uuid in others if files.has(_ALIVE + uuid)]
+            alive = [uuid for uuid in others if files.has(LIFELINE + uuid)]
             if files.phase() != "primary" or not may_evict(
-                peer.uuid, others, alive=alive, last_evicted=files.read(_EVICTED)
+                peer.uuid, others, alive=alive, last_evicted=files.read(EVICTED)
             ):
                 return
-            files.write(_EVICTED, peer.uuid)
+            files.write(EVICTED, peer.uuid)
         if self._provider.set(("evs.evict", peer.uuid), ("evs.evict", ""), (_PERIOD, "PT0.1S")):
             Reports(files).say(f"Evicted {peer.name}, whose server has exited")
         self._sleep(1)
