@@ -1,4 +1,4 @@
-"""Lint, `make test`, the story, the soak, the README, then the modules that the git history selects."""
+"""Lint, `make test`, the story, the soak, the README and the last release, then the selected modules."""
 
 import argparse
 import os
@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from tests.ci import history
-from tests.ci.modules import MODULES, README, SHIFTS, SOAK
+from tests.ci.modules import LAST_RELEASE, MODULES, README, SHIFTS, SOAK
 from tests.ci.plan import PYTEST, Job, Plan, choose, minutes
 from tests.ci.runner import DEADLINE_MINUTES, Result, Schedule, execute, interrupt_all, print_line, total
 
@@ -49,7 +49,11 @@ def run(plan: Plan, elapsed: Callable[[], float], *, selected_only: bool) -> Res
     def pytest(job: Job) -> Result:
         return command(*job.command, prefix=f"{job.name}: ")
 
-    always = ["make lint", *TEST_TARGETS, *(" ".join([*PYTEST, path]) for path in (SOAK, README))]
+    always = [
+        "make lint",
+        *TEST_TARGETS,
+        *(" ".join([*PYTEST, path]) for path in (SOAK, README, LAST_RELEASE)),
+    ]
     steps = [] if selected_only else always
     if any(module.browser for module in plan.modules):
         steps.append("tools/setup --only browser --quiet")

@@ -18,10 +18,10 @@ ROOT = Path(__file__).resolve().parents[2]
 FIRST = ("make test", "make test-story")
 #: Make targets that run after the end-to-end modules, with nothing beside them.
 LAST = ("make faults", "make test-vm")
-#: CI always runs this module, so it has no place in the rotation.
-_README = Module("readme", 14, 0, "", alone=True)
+#: CI always runs these modules, so they have no place in the rotation.
+_ALWAYS = (Module("readme", 14, 0, "", alone=True), Module("last_release", 8, 0, "", alone=True))
 #: Percona's image cannot be built locally, so its module belongs to `make test-stock`.
-_MODULES = [module for module in (_README, *MODULES) if module.name != "galera_service/percona"]
+_MODULES = [module for module in (*_ALWAYS, *MODULES) if module.name != "galera_service/percona"]
 PARTS = (*FIRST, *(module.path for module in _MODULES), *LAST)
 #: Ends a part that hangs.
 _PART_SECONDS = 3 * 3600

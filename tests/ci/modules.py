@@ -8,6 +8,8 @@ STORY = "tests/e2e/test_story.py"
 SOAK = "tests/e2e/test_soak.py"
 #: Always runs after the soak, with the machine to itself: the README on a fresh Debian 13.
 README = "tests/e2e/test_readme.py"
+#: Always runs after that, with the machine to itself.
+LAST_RELEASE = "tests/e2e/test_last_release.py"
 #: The rotation has this many shifts. The number is prime: landings that each advance the rotation by two or
 #: three turns still reach every shift.
 SHIFTS = 43
@@ -381,9 +383,9 @@ MODULES = (
     ),
     Module(
         "galera_stack/takeover",
-        56,
+        48,
         4,
-        f"__main__.py components/ providers/ {_AGENT} tests/e2e/releases.py",
+        f"__main__.py components/ providers/ {_AGENT} tests/e2e/releases.py tests/e2e/takeover.py",
         alone=True,
     ),
     Module("galera_stack/trouble", 6, 14, f"{_HOSTS} providers/softlayer/ sandbox/"),

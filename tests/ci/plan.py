@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from tests.ci.history import Commit
 from tests.ci.modules import MODULES, SHIFTS, STACK_MINUTES, Module
 
-#: What setup, lint, `make test`, the story, the soak and the README's test leave of an hour.
+#: What setup and the steps that always run leave of about 70 minutes.
 BUDGET_MINUTES = 26
 LANES = 2
 DAY = 24 * 3600

@@ -18,6 +18,13 @@ IMAGES = {
         "prom/alertmanager:v0.28.1",
     ],
 }
+IMAGES["fbccfe4"] = IMAGES["fdc8343"]
+IMAGES["39b5e9bc"] = [
+    *("mariadb:11.8", "haproxy:3.2", "restic/restic:0.19.1", "restic/rest-server:0.14.0"),
+    *("prom/prometheus:v3.13.2", "prom/mysqld-exporter:v0.19.0", "prom/node-exporter:v1.11.1"),
+    *("prom/alertmanager:v0.33.1", "python:3.13-slim"),
+]
+IMAGES["10775433"] = IMAGES["22ad1f6f"] = IMAGES["d777852c"] = IMAGES["39b5e9bc"]
 #: 7c108cc asks for a property that SoftLayer may not have, and the sandbox does not.
 ASKED = {
     "resourceTableId]": "provisionTransaction[guestId]]",

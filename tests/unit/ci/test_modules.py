@@ -5,7 +5,17 @@ from pathlib import Path
 
 import pytest
 
-from tests.ci.modules import MODULES, README, SHIFT_MINUTES, SHIFTS, SOAK, STACK_MINUTES, STORY, Module
+from tests.ci.modules import (
+    LAST_RELEASE,
+    MODULES,
+    README,
+    SHIFT_MINUTES,
+    SHIFTS,
+    SOAK,
+    STACK_MINUTES,
+    STORY,
+    Module,
+)
 from tests.ci.plan import LANES, Plan
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -13,7 +23,7 @@ ROOT = Path(__file__).resolve().parents[3]
 
 def test_every_module_is_in_the_table_once() -> None:
     found = [str(file.relative_to(ROOT)) for file in (ROOT / "tests" / "e2e").rglob("test_*.py")]
-    listed = [STORY, SOAK, README, *(module.path for module in MODULES)]
+    listed = [STORY, SOAK, README, LAST_RELEASE, *(module.path for module in MODULES)]
     assert sorted(listed) == sorted(found), "each end-to-end module needs one line in tests/ci/modules.py"
 
 
@@ -24,7 +34,9 @@ def test_a_line_agrees_with_its_module(module: Module) -> None:
     assert module.stack in {None, *STACK_MINUTES}
     text = (ROOT / module.path).read_text()
     takes_one = "stack: Stack" in text or "tests.e2e.address.site" in text
-    uses_shared_stack = takes_one and not re.search(r"(temporary_stack|full_stack|deployed)\(", text)
+    uses_shared_stack = takes_one and not re.search(
+        r"(temporary_stack|full_stack|deployed|deployed_by)\(", text
+    )
     assert (module.stack is not None) == uses_shared_stack
     assert module.browser == ("tests.e2e.browser" in text)
     assert module.alone or "if answers():" not in text, "it skips its tests while a sandbox is up"

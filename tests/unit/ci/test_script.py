@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.ci.modules import MODULES, README, SOAK
+from tests.ci.modules import LAST_RELEASE, MODULES, README, SOAK
 
 ROOT = Path(__file__).resolve().parents[3]
 FAKE_MAKE = """echo "make $1" >>calls
@@ -89,7 +89,7 @@ def test_it_runs_what_it_planned_and_accounts_for_every_module(checkout: Path) -
     assert calls.endswith("-m galera_swarm.sandbox down\n")
     assert (
         paths(lines, "ran")
-        == {SOAK, README, *paths(planned, " ")}
+        == {SOAK, README, LAST_RELEASE, *paths(planned, " ")}
         == paths(calls.splitlines(), "python -m pytest")
     )
     assert paths(lines, "left") == {module.path for module in MODULES} - paths(lines, "ran")
@@ -161,7 +161,7 @@ def test_a_complete_run_repeats_only_what_has_not_passed_on_the_same_source(chec
     program(checkout / "bin/make", FAKE_MAKE + "echo '1 passed in 1.00s'\n")
     status, shown, calls = complete(checkout, fails=CHANGED)
     assert (status, calls[0], calls[-2:]) == (1, "make test", ["make faults", "make test-vm"])
-    assert paths(calls, "python") == {README} | {
+    assert paths(calls, "python") == {README, LAST_RELEASE} | {
         module.path for module in MODULES if "percona" not in module.name
     }
     assert f"{CHANGED}: FAILED" in shown
