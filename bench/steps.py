@@ -25,6 +25,7 @@ from bench.database.query_statistics import query_statistics
 from bench.database.release import beside_release
 from bench.database.row_comparison import row_comparison
 from bench.database.sizes import sizes
+from bench.database.supervision import supervision
 from bench.existing import existing
 from bench.growth import more_rows, more_tables
 from bench.idle import idle, monitoring
@@ -186,6 +187,7 @@ ALONE = (
     Step(
         "release", "writes, reads and kills of the writer, beside 0.7.0 with load balancers", beside_release
     ),
+    Step("supervision", "the idle cost of the supervision, and a crash of all, beside 0.7.0", supervision),
     Step("queries", "sysbench with and without database.queryStatistics", query_statistics),
     Step("rows", "sysbench while cluster-checks compares rows", row_comparison),
     Step("typed", "galera-swarm up without changes, beside pulumi preview; --help", typed),
