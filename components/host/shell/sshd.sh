@@ -1,15 +1,11 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # components/host/sshd.py prepends the variables
 # The step of host preparation that configures sshd on an ordered server; the entry point is set_up_sshd.
-# put_file (frame.sh) sets file_changed to yes or no. The file `prepared` exists after the first preparation.
+# put_file (frame.sh) sets file_changed to yes or no.
 
 # The Docker provider opens one connection for each parallel operation, and sshd drops some from the tenth on.
-# Passwords are switched off at the first preparation only: somebody may rely on one on a server that is in use.
 sshd_settings() {
-  echo 'MaxStartups 100:30:200'
-  if [ ! -s "$state_dir/prepared" ] || grep -qs '^PasswordAuthentication no' "$sshd_drop_in"; then
-    printf '%s\n' 'PasswordAuthentication no' 'ChallengeResponseAuthentication no' 'KbdInteractiveAuthentication no'
-  fi
+  printf '%s\n' 'MaxStartups 100:30:200' 'PasswordAuthentication no' 'ChallengeResponseAuthentication no' 'KbdInteractiveAuthentication no'
 }
 
 reload_sshd() {

@@ -35,10 +35,12 @@ def test_a_new_server_takes_no_password_and_stays_so(tmp_path: Path) -> None:
     assert calls(tmp_path) == ["systemctl try-reload-or-restart sshd.service"]
 
 
-def test_a_server_in_use_only_gets_room_for_parallel_connections(tmp_path: Path) -> None:
+def test_a_server_of_an_early_release_stops_taking_passwords(tmp_path: Path) -> None:
     mark_prepared(tmp_path)
+    (tmp_path / "drop-in").write_text("MaxStartups 100:30:200\n")
     set_up(tmp_path)
-    assert (tmp_path / "drop-in").read_text() == "MaxStartups 100:30:200\n"
+    assert "\nPasswordAuthentication no\n" in (tmp_path / "drop-in").read_text()
+    assert calls(tmp_path) == ["systemctl try-reload-or-restart sshd.service"]
 
 
 @pytest.mark.parametrize(
