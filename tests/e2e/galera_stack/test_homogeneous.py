@@ -148,6 +148,7 @@ def test_a_killed_container_is_evicted_before_it_is_suspected(cluster: Cluster) 
     print(f"{witness.longest_pause_seconds:.1f} s without a write")
     assert logged(f"Evicted {victim.name}") > evictions
     assert logged("suspecting node") == suspicions
+    assert logged("PermissionError") == 0, "the supervisor, which is not root, reads this mode's files too"
 
 
 def test_one_member_killed_then_all(cluster: Cluster) -> None:

@@ -68,7 +68,7 @@ register_member() {
         [[ -n $(etcd_txn "" "$(txn_put "$root_key/nodes/$GALERA_MEMBER" "$entry" "$lease")") ]] || { _report_etcd_down && return; }
         note "$run_dir/announced" "$lease"
     fi
-    write_lines "$run_dir/registered" "$entries"
+    note "$run_dir/registered" "$entries"
     [[ ! -e $run_dir/etcd_silent ]] || rm -f "$run_dir/etcd_silent"
     record_cluster_uuid
     release_claim
@@ -132,11 +132,6 @@ running_state() { # PHASE
         WHERE Variable_name IN ('wsrep_local_state_comment', 'wsrep_last_committed')" 2>/dev/null)
     value=${server_vars[wsrep_local_state_comment]:-$1}
     printf '%s %s' "${value//[^A-Za-z\/]/}" "${server_vars[wsrep_last_committed]:--}"
-}
-
-write_lines() { # FILE LINES
-    local temp_file
-    temp_file=$(mktemp "$1.XXXXXXXX") && printf '%s\n' "$2" >"$temp_file" && mv -f "$temp_file" "$1"
 }
 
 # ---- finding peers -----------------------------------------------------------------------------------------

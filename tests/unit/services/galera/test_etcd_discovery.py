@@ -1,10 +1,13 @@
 """Peer discovery through etcd, and the claims that etcd grants only once."""
 
 import json
+import stat
 from collections.abc import Iterator
 
 import pytest
 
+from galera_swarm.services.supervisor.addresses import Addresses
+from galera_swarm.services.supervisor.run_files import RunFiles
 from tests.unit.services.galera.fake_etcd import SOCAT, FakeEtcd, serving
 from tests.unit.services.galera.shell import FakePeers, Shell
 from tests.unit.services.galera.tables import UUID_A, UUID_B
@@ -56,6 +59,14 @@ class TestRegister:
             "uuid": UUID_A,
             "seqno": "50",
             "sst_bytes": 0,
+        }
+
+    def test_the_supervisor_finds_it_although_it_is_not_root(self, member: Shell, etcd: FakeEtcd) -> None:
+        do(member, etcd, "register_member; register_member")
+        assert (member.run_dir / "registered").stat().st_mode & stat.S_IROTH
+        assert Addresses(RunFiles("m", member.run_dir, member.data), "127.0.0.1").listed(20) == {
+            "10.0.0.1",
+            "127.0.0.1",
         }
 
     def test_the_entry_expires_with_its_lease(self, member: Shell, etcd: FakeEtcd) -> None:
