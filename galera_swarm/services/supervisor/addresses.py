@@ -43,7 +43,9 @@ class Addresses:
 
     def remembered(self) -> set[str]:
         """Return those that Docker's DNS may have lost. This reads the volume."""
-        recorded = [first_line(path) for path in self._files.keep_dir.glob("peers/*")]
+        recorded = []
+        with suppress(OSError):  # A failing disk is a reason to ask the peers.
+            recorded = [first_line(path) for path in self._files.keep_dir.glob("peers/*")]
         of_scripts = self._files.read("passed_on").split(",")
         return set(filter(ADDRESS.fullmatch, (*recorded, *of_scripts, *self.passed_on)))
 

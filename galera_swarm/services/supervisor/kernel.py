@@ -2,6 +2,7 @@
 
 import os
 import re
+import sys
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
@@ -66,5 +67,9 @@ class Kernel:
         return {b"%b:%b" % (row[0], row[1]), row[2], mapped or row[2]}
 
     def free_kib(self) -> int:
-        space = os.statvfs(self.data_dir)
+        """A disk that fails is not known to be full."""
+        try:
+            space = os.statvfs(self.data_dir)
+        except OSError:
+            return sys.maxsize
         return space.f_bavail * space.f_frsize >> 10

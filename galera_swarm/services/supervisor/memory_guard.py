@@ -221,18 +221,10 @@ class MemoryGuard:
         )
         if len(held) > 1:
             text += f", and sessions of {len(held) - 1} other account(s)"
-        self._note("ended_for_memory", f"{int(time.time())} {name}")
-        self._note("incident", f"{text} [v1 memory-short]")
+        self._files.try_write("ended_for_memory", f"{int(time.time())} {name}")
+        self._files.try_write("incident", f"{text} [v1 memory-short]")
         say(f"{text} [v1 memory-short]")
 
     def _flag(self, *, is_short: bool) -> None:
-        if is_short != self._is_short and self._note(_SHORT, "yes" * is_short):
+        if is_short != self._is_short and self._files.try_write(_SHORT, "yes" * is_short):
             self._is_short = is_short
-
-    def _note(self, name: str, text: str) -> bool:
-        """The directory is in memory, so this may fail, which must not keep sessions from being ended."""
-        try:
-            self._files.write(name, text)
-        except OSError:
-            return False
-        return True

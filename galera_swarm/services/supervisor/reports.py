@@ -25,7 +25,7 @@ class Reports:
 
     def set_reason(self, code: str, text: str) -> None:
         """Report why this member does not serve clients."""
-        self._keep("reason", f"{text} [v1 {code}]")
+        self._files.try_write("reason", f"{text} [v1 {code}]")
         self.report(code, text)
 
     def clear_reason(self, code: str, text: str) -> None:
@@ -35,9 +35,5 @@ class Reports:
     def record_incident(self, code: str, text: str) -> None:
         """`status` shows it later too, since the member may have recovered before anybody checks."""
         text = f"{time.strftime('%F %T', time.gmtime())} UTC: {text}"
-        self._keep("incident", f"{text} [v1 {code}]")
+        self._files.try_write("incident", f"{text} [v1 {code}]")
         self.set_reason(code, text)
-
-    def _keep(self, name: str, line: str) -> None:
-        with suppress(OSError):
-            self._files.write(name, line)

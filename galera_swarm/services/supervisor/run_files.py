@@ -101,7 +101,7 @@ class RunFiles:
         self.write("resync-request", donor)
 
     def set_worked(self, unix_time: int) -> None:
-        self.write("worked", str(unix_time))
+        self.try_write("worked", str(unix_time))
 
     def write(self, name: str, text: str) -> None:
         """Replace a file, which others read at any time. It may hold a password."""
@@ -109,6 +109,19 @@ class RunFiles:
         draft.touch(0o600)
         draft.write_text(text and f"{text}\n", "utf-8")
         draft.replace(self.run_dir / name)
+
+    def try_write(self, name: str, text: str) -> bool:
+        """Write what must not stop a remedy, and return whether that succeeded.
+
+        The directory is in memory, and may be full. A file that exists can still be overwritten in place.
+        """
+        with suppress(OSError):
+            self.write(name, text)
+            return True
+        with suppress(OSError), open(self.run_dir / name, "r+b", buffering=0) as file:
+            file.truncate(file.write(f"{text}\n".encode() if text else b""))
+            return True
+        return False
 
     def wake_role(self) -> None:
         with (
@@ -120,8 +133,7 @@ class RunFiles:
     def step_down(self) -> None:
         """Tell the entrypoint that the server is stopped on purpose, so that the member decides again."""
         self.flag("step_down", is_set=True)
-        with suppress(OSError):  # The directory is in memory, which may be short.
-            self.write("phase", "stopping")
+        self.try_write("phase", "stopping")
         self.wake_role()
 
     def provider_option(self, name: str) -> str:
@@ -139,7 +151,9 @@ class RunFiles:
 
     def recorded_view(self) -> Answer:
         """Return the last Primary view with the keys of an answer. This reads the volume."""
-        words = first_line(self.keep_dir / "view").split()
+        words = []
+        with suppress(OSError):  # A failing disk is a reason to ask the peers.
+            words = first_line(self.keep_dir / "view").split()
         return dict(zip(("view_uuid", "view_seqno", "view"), words, strict=False))
 
     def member_names(self) -> list[str]:
@@ -178,7 +192,7 @@ class RunFiles:
 
     def set_last_poll(self, result: Result) -> None:
         """The scripts and the server's priority service also read its time, in microseconds."""
-        self.write("serves", f"{time.time_ns() // 1000} {result.health} {result.reason}")
+        self.try_write("serves", f"{time.time_ns() // 1000} {result.health} {result.reason}")
 
     def running_server(self) -> str:
         """Return a name for this run of the server, or nothing if none is running."""

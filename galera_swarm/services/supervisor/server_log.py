@@ -2,6 +2,7 @@
 
 import re
 from pathlib import Path
+from typing import Any
 
 from galera_swarm.services.supervisor.member import Transitions
 
@@ -18,13 +19,18 @@ def _read(log: Path) -> str:
     return log.read_text("latin-1") if log.exists() else ""
 
 
+def _find(pattern: re.Pattern[str], text: str, hint: str, other_hint: str) -> list[Any]:
+    """Search only the lines with a hint. A search of megabytes would hold up the health answers."""
+    return pattern.findall("\n".join(line for line in text.split("\n") if hint in line or other_hint in line))
+
+
 def transitions(log: Path) -> Transitions:
     text = _read(log)
     last = max(text.rfind("New COMPONENT: "), text.rfind("Quorum results"))
     exchange = text[text.rfind("\n", 0, last) + 1 :].partition("\n")[0] if last >= 0 else ""
     place = _PLACE.search(exchange)
     return Transitions(
-        changes=tuple(_STATE.findall(text)),
+        changes=tuple(_find(_STATE, text, "Shifting", "Restored")),
         has_donor_failed="(left the group) failed" in text.partition("JOINER -> OPEN")[2],
         exchange=exchange,
         place_in_exchange=(int(place[1]), int(place[2])) if place else None,
@@ -33,4 +39,4 @@ def transitions(log: Path) -> Transitions:
 
 def is_provider_paused(log: Path) -> bool:
     """FLUSH TABLES WITH READ LOCK, BACKUP STAGE and DDL under RSU pause it."""
-    return _PAUSE.findall(_read(log))[-1:] == [""]
+    return _find(_PAUSE, _read(log), "paus", "resuming")[-1:] == [""]

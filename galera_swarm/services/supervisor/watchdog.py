@@ -12,6 +12,8 @@ from galera_swarm.services.supervisor.sql import SqlError, is_refusal
 
 TIMEOUT_SECONDS = 60
 _SHUTDOWN_SECONDS = 10
+#: The reason code. In the file step_down, it tells a later supervisor that this stop is not the scripts'.
+_CODE = "unresponsive"
 
 
 @dataclass(kw_only=True)
@@ -37,17 +39,21 @@ class Watchdog:
         seconds = int(self.clock() - self._since)
         if error and self._is_overdue(seconds) and self._watched_server() == run:
             text = f"The server has not answered SQL for {seconds} s ({error}); restarting it"
-            Reports(self.files).set_reason("unresponsive", text)
+            Reports(self.files).set_reason(_CODE, text)
             self.files.flag("step_down", is_set=True)
+            self.files.try_write("step_down", _CODE)
+            self._silent_run = ""
             self.kill(pid := int(run.rpartition("/")[2]), SIGTERM)
             self.sleep(_SHUTDOWN_SECONDS)
             if self.files.running_server() == run:
                 self.kill(pid, SIGKILL)
 
     def _watched_server(self) -> str:
-        """A server that was never Primary may still be receiving data."""
+        """A server that was never Primary may still be receiving data, and a graceful stop may take long."""
         files = self.files
-        is_stopping = files.phase() == "stopping" or files.has("step_down")
+        is_stopping = files.phase() == "stopping" or (
+            files.has("step_down") and files.read("step_down") != _CODE
+        )
         return files.running_server() if files.has("was_primary") and not is_stopping else ""
 
     def _silence(self) -> str:

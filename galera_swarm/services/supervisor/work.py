@@ -28,8 +28,7 @@ class WorkReport:
             self._work, list(_workers(self._proc)), phase=phase, receives_sst=self._transfer_dir.is_dir()
         )
         for process in working:
-            with suppress(OSError):  # The directory is in memory, which may be short.
-                files.set_worked(int(time.time()))
+            files.set_worked(int(time.time()))
             say(
                 f"{process.name} is working: {self._work.bytes_of[process.pid] >> 20} MiB read or written,"
                 f" {process.ticks // 100} s of CPU [v1 working {files.name} {files.read('epoch')}]"

@@ -70,7 +70,9 @@ class Client:
                 cursor.execute(statement)
                 values.update(cursor.fetchall())
         if login != self._login:
-            self._files.write(_OTHER_LOGIN, "" if login.user == self._monitor.user else self._options(login))
+            self._files.try_write(
+                _OTHER_LOGIN, "" if login.user == self._monitor.user else self._options(login)
+            )
             self._login = login
         return parse_status(values)
 
@@ -90,7 +92,7 @@ class Client:
     def set_crowded(self, *, is_crowded: bool) -> None:
         """Send the scripts and an SST to the extra port, or back. A flavor without that port has no file."""
         if self._files.has(CROWDED):
-            self._files.write(CROWDED, self._options(self._extra_port_login()) if is_crowded else "")
+            self._files.try_write(CROWDED, self._options(self._extra_port_login()) if is_crowded else "")
 
     def _extra_port_login(self) -> Login:
         """Remote root may have been removed."""

@@ -3,7 +3,6 @@
 import threading
 import time
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
 from dataclasses import replace
 
 from galera_swarm.services.supervisor import server_log
@@ -127,6 +126,5 @@ class Poller:
             self._files.flag(STALLED, is_set=False)
         self.progress, self._progress_at = progress, self._clock()
         position = "-" if progress.position is None else progress.position
-        with suppress(OSError):  # The directory is in memory, which may be short.
-            self._files.write("progress", f"{time.time_ns() // 1000} {position} {progress.flow}")
+        self._files.try_write("progress", f"{time.time_ns() // 1000} {position} {progress.flow}")
         self.has_progress.set()

@@ -139,7 +139,7 @@ class Examiner:
             if not action.is_tolerated:
                 self.files.flag(LOCKED, is_set=False)
             elif not self.files.has(LOCKED):
-                self.files.write(LOCKED, "yes" if self._stall.was_writer else "")
+                self.files.try_write(LOCKED, "yes" if self._stall.was_writer else "")
             self._record(action.status, action.cause)
         match action.step:
             case Step.CLEAR:
@@ -206,7 +206,7 @@ class Examiner:
         if self._recorded == f"{status} {cause}":
             return
         self._recorded = f"{status} {cause}"
-        self.files.write(STALLED, self._recorded)
+        self.files.try_write(STALLED, self._recorded)
         position, room = "-" if self._position is None else self._position, self._room()
         text = f"This member stopped applying transactions at seqno {position} because {_EXPLANATIONS[cause]}"
         self._reports.set_reason(cause, f"{text}; {room}" if room else text)

@@ -84,7 +84,8 @@ class StalledServer:
             limit, appliers = map(int, self._rows(_FLOW_CONTROL)[0])
         except (SqlError, ValueError, TypeError):
             return
-        self.files.write(RELAXED, f"{limit} {appliers}")
+        if not self.files.try_write(RELAXED, f"{limit} {appliers}"):
+            return
         Reports(self.files).say("A session holds a table lock; queueing transactions without flow control")
         if not self._set_flow_control(RELAXED_FLOW_LIMIT, appliers + 1):
             self.restore_flow_control()

@@ -27,11 +27,12 @@ class Transfers:
 
     def turn(self) -> None:
         files = self.files
-        may_donate = files.running_server() and not files.read("status").startswith("synced yes ")
-        joiners = scripts.joiners(int(files.read("server_pid"))) if may_donate else {}
+        server = files.running_server().rpartition("/")[2]
+        may_donate = self._transfers or not files.read("status").startswith("synced yes ")
+        joiners = scripts.joiners(int(server)) if server and may_donate else {}
         self._transfers = {script: self._follow(script, address) for script, address in joiners.items()}
         if (served := [*joiners.values(), ""][0]) != files.read(GIVES):
-            files.write(GIVES, served)
+            files.try_write(GIVES, served)
 
     def _follow(self, script: int, address: str) -> Transfer:
         holder = rules.holder_of(address, self.files.lines("views"))
@@ -59,29 +60,33 @@ class DonorState:
     _since: float | None = None
 
     def turn(self) -> None:
+        """The scripts may be busy, so a request is withdrawn when its conditions no longer hold."""
+        must_restart = self._must_restart()
+        if must_restart and not self.files.has(_RESTART_REQUEST):
+            Reports(self.files).say(
+                "This member is still a donor although it has no joiner; restarting the server"
+            )
+        self.files.flag(_RESTART_REQUEST, is_set=must_restart)
+
+    def _must_restart(self) -> bool:
         if not self._is_without_joiner():
             self._since = None
-            return
+            return False
         now, view = self.clock(), self.files.observe().view
         self._since = now if self._since is None else self._since
         if not rules.is_turn_to_restart(now - self._since, len(view.older)) or not self._is_stuck():
-            return
+            return False
         may_leave = rules.may_donor_leave(
             self.peers.ask_all(),
             self.ask_health(view.others),
             serves=not self.files.read("status").startswith("joined"),
             has_peer_outside=self.peers.has_one_outside_view(),
         )
-        if may_leave and self._is_without_joiner():  # The queries take time.
-            Reports(self.files).say(
-                "This member is still a donor although it has no joiner; restarting the server"
-            )
-            self.files.flag(_RESTART_REQUEST, is_set=True)
+        return may_leave and self._is_without_joiner()  # The queries take time.
 
     def _is_without_joiner(self) -> bool:
-        files = self.files
-        is_donor = files.read("status").startswith(("donor yes ", "joined yes ")) and files.running_server()
-        return bool(is_donor) and not files.read(GIVES) and not files.has(_RESTART_REQUEST)
+        is_donor = self.files.read("status").startswith(("donor yes ", "joined yes "))
+        return is_donor and bool(self.files.running_server()) and not self.files.read(GIVES)
 
     def _is_stuck(self) -> bool:
         try:

@@ -40,7 +40,7 @@ class JoinWatch:
             Reports(self.files).say(retry.text)
             self.files.flag("step_down", is_set=True)
             if retry.is_cancelled:
-                self.files.write("step_down", "cancelled")
+                self.files.try_write("step_down", "cancelled")
             self.kill(int(run.rpartition("/")[2]), SIGKILL)
 
     def _observe(self) -> Joiner:

@@ -34,6 +34,14 @@ def test_a_shutdown_over_sql_gets_time_to_flush_pages(shell: Shell, log: str, gi
     assert output.splitlines()[-1] == f"given {given} s"
 
 
+@pytest.mark.parametrize(("file", "done"), [("other", ""), ("restart-request", "drains stops")])
+def test_the_supervisor_can_ask_for_a_graceful_restart(shell: Shell, file: str, done: str) -> None:
+    (shell.run_dir / file).touch()
+    shell.log.touch()
+    fakes = "pause() { server_pid=99999999; }; drain() { echo drains; }; stop_for_election() { echo stops; }"
+    assert shell.run(f"{fakes}; server_pid=$$; watch_server").split() == done.split()
+
+
 def test_the_log_is_searched_only_after_it_has_changed(shell: Shell) -> None:
     shell.log.write_text("")
     change = "touch -d @{} $log_file; check_log; check_log; echo then"

@@ -1,6 +1,7 @@
 """A member with real files and a real role, whose server and clock are fakes."""
 
 import asyncio
+import errno
 import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -166,3 +167,12 @@ class FakePeers:
 
     def has_one_outside_view(self) -> bool:
         return self.is_one_outside
+
+
+def fill_directory(files: RunFiles) -> None:
+    """As on a full tmpfs, where only files that exist or stay empty can be written."""
+
+    def fail(_name: str, _text: str) -> None:
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    files.write = fail

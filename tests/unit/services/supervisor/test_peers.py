@@ -126,3 +126,9 @@ def test_a_peer_is_forgotten_a_week_after_it_left_the_view(files):
         Addresses(files, "").forget_departed()
     kept = {file.name: file.read_text() for file in (files.keep_dir / "peers").iterdir()}
     assert kept == dict.fromkeys(("stays", "left-lately"), "10.0.0.7\n")
+
+
+def test_a_volume_that_cannot_be_read_hides_no_peer(tmp_path, files):
+    (files.keep_dir / "peers/unreadable").mkdir()
+    with serving(FakePeers(tmp_path).member("galera-2", "10.0.0.2")) as port:
+        assert [answer["member"] for answer in peers_of(files, port).ask_all()] == ["galera-2"]

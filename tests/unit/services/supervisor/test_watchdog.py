@@ -25,7 +25,7 @@ class FakeSilence:
             peers=self.peers,
             clock=self.member.clock,
             sleep=lambda _: None,
-            kill=lambda _pid, signal: self.signals.append(signal),
+            kill=lambda *sent: self.signals.append(sent),
         )
 
     def _ping(self):
@@ -53,7 +53,10 @@ def test_an_evicted_server_is_restarted_after_a_minute_without_an_answer(tmp_pat
     server.member.note(status="connected no u")
     assert not server.is_restarted(59)
     assert server.is_restarted(60, 65)
-    assert (server.signals, server.member.files.has("step_down")) == ([SIGTERM, SIGKILL], True)
+    assert (server.signals, server.member.files.has("step_down")) == (
+        [(os.getpid(), SIGTERM), (os.getpid(), SIGKILL)],
+        True,
+    )
     assert "has not answered SQL for 60 s (" in server.member.files.read("reason")
 
 
@@ -64,8 +67,14 @@ def test_a_server_that_is_still_in_the_view_has_ten_minutes(tmp_path, peer):
     assert server.is_restarted(600)
 
 
-def test_a_stopping_server_is_left_alone(tmp_path):
-    assert not FakeSilence(tmp_path, phase="stopping").is_restarted(*LONG)
+@pytest.mark.parametrize("notes", [{"phase": "stopping"}, {"step_down": ""}])
+def test_a_stopping_server_is_left_alone(tmp_path, notes):
+    assert not FakeSilence(tmp_path, **notes).is_restarted(*LONG)
+
+
+def test_a_later_supervisor_ends_a_server_that_has_survived(tmp_path):
+    assert FakeSilence(tmp_path).is_restarted(0, 60)
+    assert FakeSilence(tmp_path).is_restarted(0, 60)
 
 
 def test_a_server_that_was_never_primary_may_still_be_receiving_data(tmp_path):
@@ -74,15 +83,16 @@ def test_a_server_that_was_never_primary_may_still_be_receiving_data(tmp_path):
     assert not server.is_restarted(*LONG)
 
 
-@pytest.mark.parametrize("between", ["an answer", "a restart"])
+@pytest.mark.parametrize("between", ["an answer", "a restart", "a stop"])
 def test_the_minute_begins_again(tmp_path, between):
     server = FakeSilence(tmp_path)
     server.is_restarted(0, 20)
     if between == "an answer":
         server.error = None
     else:
-        server.member.note(epoch="next")
+        server.member.note(**{"epoch": "next"} if between == "a restart" else {"phase": "stopping"})
     server.is_restarted(40)
+    server.member.note(phase="joining")
     server.error = LOST
     assert not server.is_restarted(60, 80, 99)
 

@@ -4,6 +4,7 @@ import os
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import pytest
 
@@ -28,7 +29,7 @@ def peer(letter):
 
 
 class FakeSurvivor:
-    def __init__(self, root, members="abc", alive="c", options="", **notes):
+    def __init__(self, root, members="abc", alive="c", **notes):
         view = ",".join(f"{each.uuid}/{each.name}/{each.address}:3306" for each in map(peer, members))
         self.files = FakeMember(
             root,
@@ -38,9 +39,7 @@ class FakeSurvivor:
             server_pid=str(os.getpid()),
             **notes,
         ).files
-        (root / "my.cnf").write_text(
-            f'wsrep_provider_options="a=1;evs.join_retrans_period=PT0.3S;{options}"\n'
-        )
+        (root / "my.cnf").write_text('wsrep_provider_options="evs.join_retrans_period=PT0.3S;"\n')
         self.session = FakeSession()
         self.lifelines = Lifelines(
             self.files, Exchange(self.files, "test"), Provider(lambda: self.session), lambda _: None
@@ -72,10 +71,19 @@ def test_the_rules(tmp_path, members, alive, evicted, status, allowed):
     assert bool(survivor.session.matching(f"evs.evict={peer('b').uuid}")) == allowed
 
 
-def test_of_two_that_die_together_only_one_is_evicted(tmp_path):
-    survivor = FakeSurvivor(tmp_path, "abcde", "bcde")
-    for letter in "bc":
-        survivor.lifelines.evict(peer(letter))
+def test_of_two_that_die_together_only_one_is_evicted(tmp_path, monkeypatch):
+    """Without a lock, both threads would decide before either has recorded its peer."""
+    survivor, both = FakeSurvivor(tmp_path, "abcde", "bcde"), threading.Barrier(2, timeout=0.1)
+    write = survivor.files.write
+
+    def write_together(name, text):
+        with suppress(threading.BrokenBarrierError):
+            both.wait()
+        write(name, text)
+
+    monkeypatch.setattr(survivor.files, "write", write_together)
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(survivor.lifelines.evict, map(peer, "bc")))
     assert len(survivor.session.matching("evs.evict=0")) == 1
 
 
@@ -88,7 +96,11 @@ def test_a_new_supervisor_has_no_lifelines(tmp_path):
 
 @pytest.mark.parametrize(("chosen", "period"), [("", "PT0.3S"), ("evs.join_retrans_period=PT1S;", "PT1S")])
 def test_an_eviction_clears_the_list_and_restores_the_members_own_period(tmp_path, chosen, period):
-    survivor = FakeSurvivor(tmp_path, options=chosen)
+    survivor = FakeSurvivor(tmp_path)
+    options = (
+        FakePeers(tmp_path).member("m2", "10.0.0.1").run("provider_options", GALERA_PROVIDER_OPTIONS=chosen)
+    )
+    survivor.files.write("my.cnf", f'wsrep_provider_options="{options}"')
     survivor.lifelines.evict(peer("b"))
     assert [statement.split("'")[1] for statement in survivor.session.statements] == [
         f"evs.evict={peer('b').uuid}",

@@ -7,6 +7,7 @@ import pytest
 
 from galera_swarm.services.supervisor.polling.answers import Flow
 from galera_swarm.services.supervisor.sql import SqlError
+from tests.unit.services.supervisor.fakes import fill_directory
 from tests.unit.services.supervisor.polling.fake_server import (
     DONOR,
     EXPIRED,
@@ -250,3 +251,22 @@ def test_a_joiner_is_polled_at_once_when_it_is_synced_and_not_without_quorum(tmp
     assert server.poll(READ_ONLY) == "yes Synced"
     assert not server.poller.is_current()
     assert not any(connection.is_open for connection in server.connections)
+
+
+def test_a_full_directory_freezes_neither_the_result_nor_the_position(tmp_path):
+    server = FakeServer(tmp_path)
+    server.poll(DONOR)
+    fill_directory(server.files)
+    answer = READ_ONLY | {"wsrep_last_committed": "11"}
+    assert server.poll(lambda login: answer if login.user == "root" else EXPIRED) == "no read only"
+    assert [line.split()[1:] for line in server.files.lines("progress")] == [["11", "free"]]
+
+
+@pytest.mark.parametrize(
+    ("answer", "seconds", "has_answered"), [(SYNCED, 5, True), (SYNCED, 6, False), (LATE, 0, False)]
+)
+def test_only_a_fresh_answer_saves_the_watchdogs_login(tmp_path, answer, seconds, has_answered):
+    server = FakeServer(tmp_path)
+    server.poll(answer)
+    server.clock.now += seconds
+    assert server.poller.has_answered() == has_answered

@@ -3,6 +3,7 @@
 import threading
 from dataclasses import dataclass, field
 from pathlib import Path
+from signal import SIGKILL
 from types import SimpleNamespace
 
 from galera_swarm.services.supervisor.counters import Disk, Thread
@@ -86,7 +87,7 @@ class FakeStall:
             ask_peers=self.ask_peers,
             sleep=self.sleep,
             patience=self.patience,
-            kill=lambda _pid, _signal: self._note("kill"),
+            kill=lambda *sent: self._note("kill" if sent == (100, SIGKILL) else f"sends {sent}"),
         )
         self.poller.has_progress.set()
         self.examiner.turn()

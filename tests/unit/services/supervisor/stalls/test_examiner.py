@@ -5,9 +5,10 @@ from dataclasses import replace
 import pytest
 
 from galera_swarm.services.agent_common.locks import IS_LOCKED
+from galera_swarm.services.supervisor.kernel import Kernel
 from galera_swarm.services.supervisor.stalls.server import RELAXED_FLOW_LIMIT
 from providers.galera.reports import parse_report
-from tests.unit.services.supervisor.fakes import DENIED
+from tests.unit.services.supervisor.fakes import DENIED, fill_directory
 from tests.unit.services.supervisor.stalls.fake_stall import (
     AHEAD,
     COMMIT,
@@ -300,3 +301,25 @@ def test_a_server_that_has_exited_is_not_killed(tmp_path):
     )
     assert stall.examine() == "2: 503 disk-full"
     assert stall.files.read("phase") == "joining"
+
+
+@pytest.mark.parametrize(
+    ("samples", "clients", "done"),
+    [
+        (FULL, [], "2: kill"),
+        (HANGS, [], "7: kill"),
+        (LOCKED * 2, [WAITING_DDL], "5: sessions, 6: sessions, 7: kill"),
+    ],
+)
+def test_a_full_directory_stops_no_remedy(tmp_path, samples, clients, done):
+    stall = FakeStall(tmp_path, samples, "pausing", [AHEAD, AHEAD], clients)
+    fill_directory(stall.files)
+    assert stall.examine() == done
+    assert stall.session.matching("fc_limit=") == [], "nothing would restore it"
+
+
+def test_nor_does_a_volume_that_cannot_be_read(tmp_path):
+    stall = FakeStall(tmp_path, HANGS, "pausing", [AHEAD, AHEAD])
+    stall.files.keep_dir = stall.files.log
+    stall.free_kib = Kernel(stall.files.log / "data").free_kib
+    assert stall.examine() == RESTART

@@ -26,7 +26,7 @@ class FakeKernel(Kernel):
     def free_kib(self):
         return self.kilobytes
 
-    def show(self, threads, disk, mount=BTRFS):
+    def show(self, threads, disk, mount=BTRFS, reads=1):
         """A thread is STATE NANOSECONDS SWITCHES, and the disk WRITES IN_PROGRESS."""
         files = {"self/mountinfo": f"9 8 {mount.format(self.data_dir)}"}
         for thread, facts in threads.items():
@@ -34,7 +34,9 @@ class FakeKernel(Kernel):
             files[f"100/task/{thread}/stat"] = f"{thread} (a) b) {state} 1 1"
             files[f"100/task/{thread}/schedstat"] = f"{nanoseconds} 0 {switches}"
         writes, in_progress = disk.split()
-        files["diskstats"] = f"202 0 xvda 1 0 0 0 1 0 0 0 0\n202 32 xvdc 1 0 0 0 {writes} 0 0 0 {in_progress}"
+        files["diskstats"] = (
+            f"202 0 xvda 1 0 0 0 1 0 0 0 0\n202 32 xvdc {reads} 0 0 0 {writes} 0 0 0 {in_progress}"
+        )
         write_files(Path(self.proc), files)
 
 
@@ -178,7 +180,7 @@ def test_whether_the_server_listens(tmp_path, line, listens):
 
 @dataclass(frozen=True)
 class HungDisk:
-    """By default, a thread waits for a disk that writes nothing, and the other members go on."""
+    """By default, a thread waits for a disk that only reads, and the other members go on."""
 
     flow: str = "mute"
     thread_state: str = "D"
@@ -217,6 +219,7 @@ def test_only_a_hung_disk_costs_a_restart(tmp_path, capfd, disk, is_killed):
             {7: f"{state} 1 {stall.step // disk.wakes_every}"},
             f"{stall.step // disk.writes_every} 0",
             disk.mount,
+            stall.step,
         )
 
     advance(0)

@@ -55,6 +55,9 @@ def test_when_a_transfer_is_aborted(tmp_path, monkeypatch, address, views, signa
     assert (sent, member.files.read("gives")) == (signals, address)
     member.note(status="synced yes u")
     transfers.turn()
+    assert member.files.read("gives") == address, "a script may outlast the donor's state"
+    monkeypatch.setattr(scripts, "joiners", lambda _: {})
+    transfers.turn()
     assert member.files.read("gives") == ""
 
 
@@ -156,3 +159,6 @@ def test_when_a_donor_without_a_joiner_restarts_its_server(tmp_path, differs, se
         requested += [member.clock.now] * member.files.has("restart-request")
     assert next(iter(requested), None) == seconds
     assert member.files.log.read_text().count("restarting") == bool(seconds)
+    peers.is_one_outside, peers.answers = True, []
+    donor.turn()
+    assert not member.files.has("restart-request")

@@ -1,12 +1,13 @@
 """When a joiner starts over."""
 
 import os
+from signal import SIGKILL
 
 import pytest
 
 from galera_swarm.services.supervisor.transfers.joiner import JoinWatch, report_sst
 from providers.galera.reports import parse_report
-from tests.unit.services.supervisor.fakes import FakeMember, FakePeers
+from tests.unit.services.supervisor.fakes import FakeMember, FakePeers, fill_directory
 
 PRIMARY, PARKED = (f"member=galera-2 epoch=2a phase={phase}" for phase in ("primary", "parked"))
 MET = "WSREP: Shifting OPEN -> PRIMARY (TO: 3)\nWSREP: Shifting PRIMARY -> JOINER (TO: 3)\n"
@@ -27,12 +28,13 @@ class FakeJoiner:
     def killed_after(self, logged_at_36=""):
         """Check every four seconds for more than a minute, and once more after some."""
         clock, kills = self.member.clock, []
-        watch = JoinWatch(self.files, self.peers, clock, lambda *_: kills.append(clock.now - 100))
+        watch = JoinWatch(self.files, self.peers, clock, lambda *sent: kills.append(sent))
         for seconds in [*range(0, 65, 4), 156]:
             clock.now = 100 + seconds
             watch.turn()
             if kills:
-                return kills[0]
+                assert kills == [(os.getpid(), SIGKILL)]
+                return seconds
             self.log(logged_at_36 * (seconds == 36))
         return None
 
@@ -131,6 +133,12 @@ QUORUM = "WSREP: Quorum results:\n"
 )
 def test_a_joiner_ends_a_state_exchange_that_hangs(tmp_path, log, meanwhile, seconds):
     assert FakeJoiner(tmp_path, log).killed_after(meanwhile) == seconds
+
+
+def test_a_join_is_cancelled_although_the_directory_is_full(tmp_path):
+    joiner = FakeJoiner(tmp_path, "", PARKED)
+    fill_directory(joiner.files)
+    assert (joiner.killed_after(), joiner.files.has("step_down")) == (8, True)
 
 
 def test_a_member_that_serves_is_no_joiner(tmp_path):
