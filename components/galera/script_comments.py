@@ -64,6 +64,7 @@ def _perl(text: str) -> str:
     return "".join(lines)
 
 
+@functools.cache
 def without_docstrings(source: str) -> str:
     """Return formatted Python source with its docstrings emptied. Line numbers stay, for tracebacks."""
     lines = source.split("\n")
