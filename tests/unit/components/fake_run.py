@@ -14,6 +14,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
 from functools import cache
+from types import SimpleNamespace
 from typing import Any, Protocol
 from unittest import mock
 
@@ -21,9 +22,8 @@ import pulumi
 from pulumi import _types, log, output, resource_hooks
 from pulumi.dynamic import ResourceProvider, dynamic
 from pulumi.dynamic.dynamic import serialize_provider
-from pulumi.runtime import mocks, resource, resource_cycle_breaker, rpc, stack
+from pulumi.runtime import mocks, resource, rpc, rpc_manager, stack
 from pulumi.runtime.proto import source_pb2
-from pulumi.runtime.resource_cycle_breaker import declare_dependency
 from pulumi.runtime.settings import SETTINGS, _get_rpc_manager, configure, set_root_resource
 from pulumi.runtime.stack import run_in_stack
 
@@ -125,6 +125,10 @@ def _shortened(outstanding: set[asyncio.Future[Any]], *, preview: bool) -> Itera
         mock.patch.object(dynamic, "serialize_provider", _pickled),
         mock.patch.object(_types, "resource_types", _types_of),
         mock.patch.object(log, "debug", _unheard),
+        mock.patch.object(resource, "traceback", _NO_TRACEBACK),
+        mock.patch.object(rpc_manager, "traceback", _NO_TRACEBACK),
+        mock.patch.object(_types, "resource_pulumi_to_py_names", _names_of),
+        mock.patch.object(_types, "unwrap_type", _unwrapped),
         mock.patch.object(rpc, "declare_dependency", _declared),
         mock.patch.object(pulumi.Output, "_track", track),
         fake_outputs.in_place(),
@@ -151,19 +155,25 @@ def _unheard(*_words: Any) -> None:
     """Discard the debug log."""
 
 
+#: After a refusal, the SDK would format a traceback for the debug log of each resource that depends on it.
+_NO_TRACEBACK = SimpleNamespace(format_exc=str)
 _types_of = cache(_types.resource_types)
+_names_of = cache(_types.resource_pulumi_to_py_names)
+_unwrapped = cache(_types.unwrap_type)
 
 
 def _declared(of: pulumi.Resource, on: pulumi.Resource) -> bool:
-    """Skip the SDK's search for cycles for a resource that nothing depends on yet."""
-    if of is on or hasattr(of, "_has_dependents"):
-        declared = declare_dependency(of, on)
-    else:
-        resource_cycle_breaker._add_dep(of, on)
-        declared = True
-    if declared:
-        on._has_dependents = True  # type: ignore[attr-defined]
-    return declared
+    """Record a dependency, unless it closes a cycle. The search starts at `of`, which few depend on yet."""
+    dependents = vars(on).setdefault("_dependents", set())
+    if of not in dependents:
+        seen, reached = set(), {of}
+        while reached:
+            seen |= reached
+            reached = set().union(*(vars(each).get("_dependents", ()) for each in reached)) - seen
+        if on in seen:
+            return False
+        dependents.add(of)
+    return True
 
 
 def _pickled(provider: ResourceProvider) -> str:

@@ -31,31 +31,53 @@ def opened(value: Any) -> Any:
     return value
 
 
-def decoded(value: Any) -> Any:
-    if isinstance(value, struct_pb2.Struct):
-        fields = {key: decoded(item) for key, item in value.items()}
-        if fields.get(_SIGNATURE) == _SECRET_SIGNATURE:
-            return Secret(fields["value"])
-        # None does not travel.
-        return {key: item for key, item in fields.items() if item is not None}
-    if isinstance(value, struct_pb2.ListValue):
-        return [decoded(item) for item in value]
-    return value
+def decoded(struct: struct_pb2.Struct) -> Any:
+    """Return the plain value of a message. Its fields are read directly, since `Struct.items` is slow."""
+    fields = struct.fields
+    # None does not travel.
+    plain = {key: item for key in fields if (item := _read(fields[key])) is not None}
+    return Secret(plain.get("value")) if plain.get(_SIGNATURE) == _SECRET_SIGNATURE else plain
+
+
+def _read(value: struct_pb2.Value) -> Any:
+    match value.WhichOneof("kind"):
+        case "struct_value":
+            return decoded(value.struct_value)
+        case "list_value":
+            return [_read(item) for item in value.list_value.values]
+        case "null_value":
+            return None
+        case kind:
+            return getattr(value, kind)
 
 
 def encoded(value: Mapping[str, Any]) -> struct_pb2.Struct:
-    def plain(part: Any) -> Any:
-        if isinstance(part, Secret):
-            return {_SIGNATURE: _SECRET_SIGNATURE, "value": plain(part.value)}
-        if isinstance(part, Mapping):
-            return {key: plain(item) for key, item in part.items()}
-        if isinstance(part, list | tuple):
-            return [plain(item) for item in part]
-        return part
+    made = struct_pb2.Value()
+    _write(made, dict(value))
+    return made.struct_value
 
-    made = struct_pb2.Struct()
-    made.update(plain(value))
-    return made
+
+def _write(into: struct_pb2.Value, value: Any) -> None:
+    match value:
+        case str():
+            into.string_value = value
+        case {}:
+            into.struct_value.SetInParent()
+            fields = into.struct_value.fields
+            for key, item in value.items():
+                _write(fields[key], item)
+        case bool():
+            into.bool_value = value
+        case [*items]:
+            into.list_value.SetInParent()
+            for item in items:
+                _write(into.list_value.values.add(), item)
+        case Secret():
+            _write(into, {_SIGNATURE: _SECRET_SIGNATURE, "value": value.value})
+        case None:
+            into.null_value = struct_pb2.NULL_VALUE
+        case _:
+            into.number_value = value
 
 
 def marked(value: Any, pattern: Any) -> Any:
