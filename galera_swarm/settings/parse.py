@@ -24,7 +24,7 @@ from galera_swarm.settings import (
 from galera_swarm.settings.model import Settings, StackConfig
 from galera_swarm.settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
 from galera_swarm.settings.problems import Problem, covers, join
-from galera_swarm.settings.shape import Shape, read_shape
+from galera_swarm.settings.shape import read_shape
 
 
 def parse(
@@ -85,10 +85,16 @@ def parse(
         deployed=ports,
         today=today or date.today(),
     )
-    context, obstacles = default_backup.settled(
-        context, given.get("backup"), lambda trial: _problems(shape, trial, encrypted, ())
+    # These keys have no usable value, so a check that reads one is skipped.
+    unsure = {*shape.unsure, *encrypted}
+    if "servers.existing" in unsure:
+        unsure |= {"cloud", "servers"}
+    context, problems, obstacles = default_backup.settled(
+        context, given.get("backup"), lambda trial: shape.problems + checks.run(trial, unsure)
     )
-    problems = _problems(shape, context, encrypted, extra_checks) + obstacles
+    wrong = {problem.key for problem in problems if not problem.is_warning}
+    problems += checks.run(context, unsure | wrong, extra_checks)
+    problems = _reported(problems, encrypted) + _reported(obstacles, encrypted)
     if any(not problem.is_warning for problem in problems):
         return problems
     note = running.upgrade_note(kept)
@@ -117,19 +123,8 @@ def _recorded_keys(written: StackConfig, config: StackConfig) -> dict[str, Any]:
     return keys
 
 
-def _problems(
-    shape: Shape, context: checks.Context, encrypted: Collection[str], extra_checks: Sequence[checks.Check]
-) -> list[Problem]:
-    """Run all checks, and return the problems in the order of the sections, except those of encrypted keys.
-
-    `unsure` are the keys without a usable value. A check that reads such a key is skipped.
-    """
-    unsure = {*shape.unsure, *encrypted}
-    if "servers.existing" in unsure:
-        unsure |= {"cloud", "servers"}
-    problems = shape.problems + checks.run(context, unsure)
-    wrong = {problem.key for problem in problems if not problem.is_warning}
-    problems += checks.run(context, unsure | wrong, extra_checks)
+def _reported(problems: Sequence[Problem], encrypted: Collection[str]) -> list[Problem]:
+    """Return the problems in the order of the sections, except those of encrypted keys."""
     problems = [problem for problem in problems if not any(covers(key, problem.key) for key in encrypted)]
     order = [*StackConfig.model_fields]
     return sorted(problems, key=lambda problem: _position(order, problem.key))

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cache
 from types import NoneType, UnionType
 from typing import Annotated, Any, Literal, Union, get_args, get_origin
 
@@ -72,7 +73,8 @@ def is_section(annotation: Any) -> bool:
     return isinstance(annotation, type) and issubclass(annotation, Section)
 
 
-def fields_of(section: type[Section]) -> dict[str, FieldInfo]:
+@cache
+def fields_of(section: type[Section]) -> Mapping[str, FieldInfo]:
     """Return the fields of a section by the keys that users write."""
     return {info.alias or name: info for name, info in section.model_fields.items()}
 

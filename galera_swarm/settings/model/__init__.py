@@ -72,9 +72,7 @@ class StackConfig(Section):
     @property
     def services(self) -> dict[str, Service]:
         """Return all services besides the database, enabled or not, by section."""
-        fields = type(self).model_fields.items()
-        found = {info.alias or name: getattr(self, name) for name, info in fields}
-        return {name: section for name, section in found.items() if isinstance(section, Service)}
+        return {section: getattr(self, name) for section, name in _SERVICES.items()}
 
     @property
     def images(self) -> dict[str, str]:
@@ -97,6 +95,14 @@ class StackConfig(Section):
     def own_port(self, port: int) -> int:
         """Return the port that members publish, given `database.port` or that of their group."""
         return moved_port(port) if self.is_single_writer else port
+
+
+#: The fields that hold a service, by the keys that users write.
+_SERVICES = {
+    info.alias or name: name
+    for name, info in StackConfig.model_fields.items()
+    if isinstance(info.annotation, type) and issubclass(info.annotation, Service)
+}
 
 
 def moved_port(port: int) -> int:

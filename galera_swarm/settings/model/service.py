@@ -1,5 +1,6 @@
 """The base class through which each service describes itself to the generic checks."""
 
+from functools import cache
 from operator import attrgetter
 from typing import Any, ClassVar
 
@@ -31,9 +32,7 @@ class Service(Section):
 
     def values(self, *fields: str) -> dict[str, Any]:
         """Return the values of these fields, by the keys that users write."""
-        return {
-            ".".join(to_camel(part) for part in field.split(".")): attrgetter(field)(self) for field in fields
-        }
+        return {_key(field): attrgetter(field)(self) for field in fields}
 
     def in_use(self, *fields: str) -> dict[str, Any]:
         """Return the same as `values`, but nothing while the service is disabled."""
@@ -61,3 +60,8 @@ class Service(Section):
     def public_ports(self) -> tuple[int, ...]:
         """Return the ports that answer on the public interface; none while it does not run."""
         return ()
+
+
+@cache
+def _key(field: str) -> str:
+    return ".".join(to_camel(part) for part in field.split("."))
