@@ -1,6 +1,5 @@
 """Declares a whole stack, in order: servers, swarm, overlay network, database, other services, outputs."""
 
-import gc
 import os
 from collections.abc import Callable
 
@@ -29,7 +28,7 @@ PlanCallback = Callable[[Settings, TopologyArgs, pulumi.StackReference], object]
 
 def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Deployment:
     """Declare every resource of the stack and export its outputs. Use the result to add your own services."""
-    _prepare_process()
+    check_environment(os.environ)
     safeguards = Safeguards(settings)
     deployed = LastOutputs(settings)
 
@@ -45,12 +44,6 @@ def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Deplo
     _export_outputs(infra, services, fleet)
     safeguards.finish(infra.servers, fleet.key_file, services.galera.monitor_password)
     return Deployment.of(infra, DatabaseAccess(infra, services.galera, services.sql, services.balancer))
-
-
-def _prepare_process() -> None:
-    """Make garbage collections rare, and refuse environment variables that would fail the run halfway."""
-    gc.set_threshold(50_000)  # outputs live until the program ends, so collections find little
-    check_environment(os.environ)
 
 
 def _choose_fleet(settings: Settings, deployed: LastOutputs) -> Fleet:

@@ -5,6 +5,7 @@ would be two fifths of all resources.
 """
 
 from collections.abc import Mapping
+from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 from shlex import quote
@@ -40,6 +41,7 @@ def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
     return "\n".join(lines) + "\n"
 
 
+@cache
 def python_bundle(sources: Path, *, into: str, start: str = "do") -> str:
     """Bundle an agent's directory with services/agent_common and PyMySQL, so servers need no package index.
 
@@ -57,6 +59,7 @@ def python_bundle(sources: Path, *, into: str, start: str = "do") -> str:
     return bundle(texts | library, into=into, start=start)
 
 
+@cache
 def pymysql_texts() -> dict[str, str]:
     """Return the files of the installed PyMySQL by their paths."""
     spec = find_spec("pymysql")
