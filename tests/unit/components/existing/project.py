@@ -13,6 +13,7 @@ from tests.unit.components.fake_engine import FakeEngine, run
 from tests.unit.components.fake_world import World
 
 EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
+_FIRST: dict[tuple[str, World], FakeEngine] = {}
 
 
 class Project:
@@ -33,10 +34,20 @@ class Project:
             deploy(load("dev", root=self.root))
 
         engine = run(program, world=self.world, previous=self.last, preview=preview)
-        if not preview:
-            self.last = engine
-            for claimed in engine.of_type(EXISTING):
-                self.servers.claim(claimed.plain)
+        return engine if preview else self._deployed(engine)
+
+    def running(self, existing: list[dict[str, Any]], **sections: Any) -> FakeEngine:
+        """Begin with a first deployment to healthy servers. Tests share it, and must not change it."""
+        assert not (self.last or self.servers)
+        key = (json.dumps([existing, sections]), self.world)
+        if key not in _FIRST:
+            _FIRST[key] = self.up(existing, **sections)
+        return self._deployed(_FIRST[key])
+
+    def _deployed(self, engine: FakeEngine) -> FakeEngine:
+        self.last = engine
+        for claimed in engine.of_type(EXISTING):
+            self.servers.claim(claimed.plain)
         return engine
 
 

@@ -10,7 +10,7 @@ ROOT = "/var/lib/docker"
 
 
 def test_only_an_encrypted_server_changes_and_keeps_its_record_while_it_is_down(project: Project) -> None:
-    before = project.up(listed(1, 2, 3))
+    before = project.running(listed(1, 2, 3))
     assert not [
         resource for resource in before.of_type(EXISTING) if "encryptedMounts" in resource.plain["record"]
     ]
@@ -58,7 +58,7 @@ def test_a_locked_disk_stops_up(project: Project, entry: dict[str, str], facts: 
 
 
 def test_a_listed_filesystem_that_a_running_docker_lacks_is_not_called_locked(project: Project) -> None:
-    project.up(listed(1, 2, 3))
+    project.running(listed(1, 2, 3))
     project.servers["192.0.2.1"].facts |= {"encrypted-mount": "/backups", "awaited": "/backups"}
     with pytest.raises(Exception, match="/backups is not mounted, so Docker would not start after a reboot"):
         project.up(listed(1, 2, 3))

@@ -20,7 +20,7 @@ def test_any_server_is_removed_in_one_run_and_the_others_keep_their_services(
     staying, on = [number for number in (1, 2, 3, 4) if number != removed], {"enabled": True}
     sections: dict[str, Any] = {"loadBalancer": on, "backup": on | {"to": {"server": f"db-{staying[0]}"}}}
     sections["monitoring"] = on | {"server": f"db-{staying[0]}"}
-    project.up(listed(1, 2, 3, 4), **sections)
+    project.running(listed(1, 2, 3, 4), **sections)
     after = project.up(listed(*staying), **sections)
     assert places(after) == {f"galera-{number}": f"db-{number}" for number in staying}
     own = ("galera", "load-balancer", "backup", "backup-proof", "monitoring-server", "monitoring-engine")
@@ -39,14 +39,14 @@ def test_any_server_is_removed_in_one_run_and_the_others_keep_their_services(
 
 
 def test_without_the_first_server_the_mirror_becomes_the_repository(project: Project) -> None:
-    before = project.up(listed(1, 2, 3, 4), backup={"enabled": True}).outputs["backup"]
+    before = project.running(listed(1, 2, 3, 4), backup={"enabled": True}).outputs["backup"]
     after = project.up(listed(2, 3, 4), backup={"enabled": True}).outputs["backup"]
     assert after["place"] == before["place"].replace("db-1", before["mirror"]["server"])
     assert after["mirror"] == {"server": "db-3", "service": "backup-3"}
 
 
 def test_a_gap_in_the_numbers_stays_when_a_server_is_added(project: Project) -> None:
-    project.up(listed(1, 2, 3))
+    project.running(listed(1, 2, 3))
     project.up(listed(1, 3))
     assert places(project.up(listed(1, 3, 7))) == {"galera-1": "db-1", "galera-3": "db-3", "galera-4": "db-7"}
 
@@ -63,7 +63,7 @@ def test_a_gap_in_the_numbers_stays_when_a_server_is_added(project: Project) -> 
 def test_a_removal_that_would_move_data_or_end_the_swarm_is_refused(
     project: Project, sections: dict[str, Any], words: str
 ) -> None:
-    project.up(listed(1, 2, 3, 4), **sections)
+    project.running(listed(1, 2, 3, 4), **sections)
     with pytest.raises(Exception, match=words):
         project.up(listed(2, 3, 4), **sections)
 
@@ -91,7 +91,7 @@ def lose_two(project: Project, **sections: Any) -> list[dict[str, Any]]:
 
     Return the list with two new machines.
     """
-    project.up(listed(1, 2, 3), **sections)
+    project.running(listed(1, 2, 3), **sections)
     project.servers["192.0.2.1"].is_down = project.servers["192.0.2.2"].is_down = True
     project.servers["192.0.2.3"].facts |= {"view": f"{VIEW} galera-3", "voter": "third"} | manager("third")
     return [listed(11)[0] | {"name": "db-1"}, listed(12)[0] | {"name": "db-2"}, *listed(3)]

@@ -76,13 +76,13 @@ def test_the_login_reaches_all_three_ssh_clients_and_the_state_holds_no_key_or_l
 
 @pytest.mark.parametrize("preview", [True, False])
 def test_reordering_the_list_changes_nothing(project: Project, preview: bool) -> None:
-    first = project.up(listed(10, 9, 2))
+    first = project.running(listed(10, 9, 2))
     assert places(first) == {"galera-1": "db-2", "galera-2": "db-9", "galera-3": "db-10"}
     assert touched(project.up(listed(2, 10, 9), preview=preview)) == {}
 
 
 def test_later_measurements_restart_nothing(project: Project) -> None:
-    project.up(listed(1, 2, 3))
+    project.running(listed(1, 2, 3))
     project.servers["192.0.2.1"].facts |= {"memory": 7000, "address": "10.0.0.1 eth1 1400"}
     assert touched(project.up(listed(1, 2, 3))) == {}
 
@@ -101,7 +101,7 @@ def test_a_new_server_goes_last_whatever_its_name_and_joins_after_all_firewalls_
 
 
 def test_a_reinstalled_server_is_a_new_one(project: Project) -> None:
-    before = project.up(listed(1, 2, 3))
+    before = project.running(listed(1, 2, 3))
     project.servers["192.0.2.2"] = FakeServer()
     after = project.up(listed(1, 2, 3))
     replaced = {what for what, how in touched(after).items() if how == "replace"}
@@ -112,7 +112,7 @@ def test_a_reinstalled_server_is_a_new_one(project: Project) -> None:
 
 
 def test_another_address_of_the_same_machine_replaces_nothing(project: Project) -> None:
-    project.up(listed(1, 2, 3))
+    project.running(listed(1, 2, 3))
     project.servers["198.51.100.2"] = project.servers["192.0.2.2"]
     moved = [
         server | {"host": "198.51.100.2"} if server["name"] == "db-2" else server
@@ -123,20 +123,20 @@ def test_another_address_of_the_same_machine_replaces_nothing(project: Project) 
 
 @pytest.mark.parametrize("preview", [True, False])
 def test_the_quorum_guard_sees_two_servers_that_are_new_at_once(project: Project, preview: bool) -> None:
-    project.up(listed(1, 2, 3))
+    project.running(listed(1, 2, 3))
     others = [listed(12)[0] | {"name": "db-2"}, listed(13)[0] | {"name": "db-3"}]
     with pytest.raises(RefusedError, match="replacing db-2 and db-3 would take 2 of 3 Galera members"):
         project.up([*listed(1), *others], preview=preview)
 
 
 def test_the_quorum_guard_sees_two_servers_that_leave_at_once(project: Project) -> None:
-    project.up(listed(1, 2, 3))
+    project.running(listed(1, 2, 3))
     with pytest.raises(RefusedError, match="removing db-2 and db-3"):
         project.up(listed(1))
 
 
 def test_a_known_server_that_is_down_stays_as_recorded(project: Project) -> None:
-    project.up(listed(1, 2, 3))
+    project.running(listed(1, 2, 3))
     project.servers["192.0.2.3"].is_down = True
     assert touched(project.up(listed(1, 2, 3))) == {}
 
@@ -152,7 +152,7 @@ def test_a_known_server_that_is_down_stays_as_recorded(project: Project) -> None
 def test_a_change_that_cannot_work_ends_the_run_with_one_message(
     project: Project, change: dict[str, Any], sections: dict[str, Any], words: str
 ) -> None:
-    project.up(listed(1, 2, 3))
+    project.running(listed(1, 2, 3))
     project.servers["192.0.2.66"].is_down = True
     project.servers["192.0.2.1"].facts["listener"] = [
         'tcp LISTEN 0 80 *:6450 *:* users:(("mysqlrouter",pid=7,fd=2))',
