@@ -26,6 +26,8 @@ keep_temporary_files_in_memory()
 USERNAME = "sandbox"
 API_KEY = "sandbox-key"
 PUBLIC_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGgnXFLbR0sIDRyKvxBqYXMVYYFrMGTRBCIbkzaMVpLf contract"
+#: One for all requests, since each opener loads the system's certificates.
+_DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class RunningCloud:
@@ -81,7 +83,7 @@ class RunningCloud:
         body = None if value is None else json.dumps(value).encode()
         url = f"{self._server.base_url}/control/{path}"
         request = urllib.request.Request(url, data=body, method=verb)
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=10) as answer:
+        with _DIRECT.open(request, timeout=10) as answer:
             return json.load(answer)
 
     def fault(self, **script: Any) -> dict[str, Any]:

@@ -2,11 +2,8 @@
 
 `make test-unit` searches a few random examples each time, other ones at every run, so that people run it;
 with GALERA_SWARM_THOROUGH=1 it searches many.
-
-Modules and tests stay to the end: the collector of garbage does not go through them again and again.
 """
 
-import gc
 import os
 import socket
 from collections.abc import Iterator
@@ -23,14 +20,6 @@ settings.load_profile("thorough" if os.environ.get("GALERA_SWARM_THOROUGH") else
 
 keep_temporary_files_in_memory()
 os.environ.pop("GALERA_SWARM_STOCK_IMAGES", None)  # a CI job may have it for the story
-
-gc.disable()
-
-
-def pytest_collection_finish() -> None:
-    """Run once all test modules are imported."""
-    gc.freeze()
-    gc.enable()
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -118,7 +118,8 @@ def test_mypy_accepts_the_examples_and_finds_a_mistake(program: Path, site: Path
     (program / "shop.py").write_text(
         "\n".join([EXAMPLE, *CONTAINER_EXAMPLES, "port: str = database.writer.port"])
     )
-    command = [sys.executable, "-m", "mypy", "--strict", "shop.py"]
+    cache = ROOT / ".mypy_cache" / "own-program"  # mypy checks again whatever has changed
+    command = [sys.executable, "-m", "mypy", "--strict", f"--cache-dir={cache}", "shop.py"]
     environment = {**os.environ, "PYTHONPATH": str(site)}
     done = subprocess.run(command, cwd=program, env=environment, capture_output=True, text=True, check=False)
     assert "Found 1 error" in done.stdout, done.stdout + done.stderr

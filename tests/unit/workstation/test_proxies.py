@@ -78,6 +78,7 @@ def test_the_installed_package_exempts_only_pulumis_process(proxy, engine, tmp_p
 @pytest.mark.parametrize("name", ["https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"])
 def test_softlayer_and_downloads_use_the_proxy(monkeypatch, proxy, name):
     monkeypatch.setenv(name, proxy.url)
+    monkeypatch.setattr("urllib3.Retry.sleep", lambda *_: None)  # SoftLayer's package pauses between attempts
     assert "403" in preflight(REAL_API, "user", "key")[1]
     make, failures = _softlayer()
     with pytest.raises(failures, match="403"):
