@@ -154,8 +154,9 @@ backup-copy: python ## copy new backups into a second repository (TO=/srv/backup
 # Up to `else` for a clone of the repository; a project made by `galera-swarm new` has no tests.
 ifneq ($(IS_CLONE),)
 
+# One pool with the longest parts first, so that no core waits for a part to end.
 test: venv ## the unit, script and contract tests, without root, Docker or Pulumi
-	@$(MAKE) --no-print-directory -j1 --keep-going test-quick test-contract
+	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(PARTS:%=unit-%) test-contract
 
 test-all: setup ## every test that has not yet passed on this source, with the faults and the VM: several hours
 	@$(VENV)/python -c 'import sys; from tests.e2e.cloud import answers; sys.exit(answers())' || \
@@ -169,29 +170,26 @@ test-status: venv ## which parts of test-all have passed on this source
 test-long: ## only the tests of test-e2e that are marked long
 	@$(MAKE) --no-print-directory test-e2e E2E='-m long'
 
-# Three parts fill two cores, since the providers' part mostly waits. More parts would each import all packages again,
-# and xdist workers would each collect all tests and receive them one by one, which adds a tenth to the work.
-UNIT_PARTS := rest components providers
-UNIT_rest := tests/unit $(addprefix --ignore tests/unit/,components services providers)
-UNIT_components := tests/unit/components --ignore tests/unit/components/host
-UNIT_providers := tests/unit/providers
+# A part is one process. More parts would each import all packages again, and xdist workers would each collect all
+# tests and receive them one by one, which adds a tenth to the work.
+PARTS := components services rest host cli providers
 SCRIPT_PARTS := services host
+UNIT_PARTS := $(filter-out $(SCRIPT_PARTS),$(PARTS))
+UNIT_components := tests/unit/components --ignore tests/unit/components/host
 UNIT_services := tests/unit/services
+UNIT_rest := tests/unit $(addprefix --ignore tests/unit/,components services cli providers)
 UNIT_host := tests/unit/components/host
+UNIT_cli := tests/unit/cli
+UNIT_providers := tests/unit/providers
 
 test-unit: venv ## the unit tests of the Python code, without Docker or Pulumi
 	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(UNIT_PARTS:%=unit-%)
 
-# In one pool, the scripts' tests use the cores that the longest part leaves idle.
-.PHONY: test-quick
-test-quick: venv
-	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(UNIT_PARTS:%=unit-%) $(SCRIPT_PARTS:%=unit-%)
-
 test-scripts: venv ## the unit tests of the servers' and containers' shell scripts
 	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(SCRIPT_PARTS:%=unit-%)
 
-.PHONY: $(UNIT_PARTS:%=unit-%) $(SCRIPT_PARTS:%=unit-%)
-$(UNIT_PARTS:%=unit-%) $(SCRIPT_PARTS:%=unit-%): unit-%:
+.PHONY: $(PARTS:%=unit-%)
+$(PARTS:%=unit-%): unit-%:
 	@$(VENV)/python -m pytest -q $(IN_MEMORY) $(UNIT_$*) | (trap "" INT; exec sed -u 's/^/$*: /')
 
 test-contract: venv ## the SoftLayer provider and stock client against the sandbox's API, without Docker
