@@ -18,7 +18,7 @@ else:
         # Python also asks here before it imports a module of this package.
         if not name.startswith("_") and not importlib.util.find_spec(__name__ + "." + name):
             # Modules and outputs live until the program ends, so collections find little.
-            gc.set_threshold(50_000)
+            gc.set_threshold(50000)
             atexit.register(gc.freeze)
             importlib.import_module("galera_swarm.reserved_names").check()
             public = importlib.import_module("components.public")
