@@ -62,7 +62,10 @@ def run_inside(program: Callable[[], None], monitor: Monitor, stack_name: str, *
         configure(settings)
         set_root_resource(None)  # type: ignore[arg-type]
         with asyncio.Runner(loop_factory=_Loop) as runner:
-            runner.run(run_in_stack(program))  # type: ignore[arg-type]
+            try:
+                runner.run(run_in_stack(program))  # type: ignore[arg-type]
+            finally:
+                runner.run(asyncio.sleep(0))  # a task that is cancelled before its start causes a warning
 
     def register(hook: pulumi.ResourceHook) -> asyncio.Future[None]:
         monitor.hooks[hook.name] = hook

@@ -38,7 +38,7 @@ class Project:
 
     def running(self, existing: list[dict[str, Any]], **sections: Any) -> FakeEngine:
         """Begin with a first deployment to healthy servers. Tests share it, and must not change it."""
-        assert not (self.last or self.servers)
+        assert (self.last, self.servers) == (None, {})
         key = (json.dumps([existing, sections]), self.world)
         if key not in _FIRST:
             _FIRST[key] = self.up(existing, **sections)
