@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 
 import pulumi
@@ -119,6 +120,7 @@ def script_texts(flavor: Name, instead: Sequence[str] = ()) -> dict[str, str]:
     return {script: _shipped(path) for script, path in scripts.items()}
 
 
+@cache
 def supervisor_texts() -> dict[str, str]:
     """Return the supervisor's files by their paths in a container, without comments, and PyMySQL's."""
     paths = [path for pattern in _SUPERVISOR for path in _SCRIPTS.parent.glob(pattern)]

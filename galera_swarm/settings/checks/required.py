@@ -7,7 +7,6 @@ from collections.abc import Iterator, Mapping
 
 from pydantic import SecretStr
 
-from galera_swarm.settings import schema
 from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
 from galera_swarm.settings.model.section import Section
@@ -47,9 +46,8 @@ def missing_keys(context: Context) -> Iterator[Problem]:
 
 
 def _missing(section: Section, path: tuple[str | int, ...]) -> Iterator[Problem]:
-    for alias, field in schema.fields_of(type(section)).items():
-        name = next(name for name, info in type(section).model_fields.items() if info is field)
-        value = getattr(section, name)
+    for name, field in type(section).model_fields.items():
+        alias, value = field.alias or name, getattr(section, name)
         here = (*path, alias)
         extra = field.json_schema_extra
         if isinstance(extra, dict) and extra.get("required") and not _text(value):
