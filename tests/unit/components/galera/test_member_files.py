@@ -4,7 +4,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-from components.galera.member_files import script_texts, supervisor_texts
+import pytest
+
+from components.galera.member_files import INSIDE, script_texts, supervisor_texts
+from components.galera.script_bundle import bundle
 from tests.member_scripts import OVERLAYS, SOURCE, program_dir
 
 
@@ -22,3 +25,9 @@ def test_the_supervisor_needs_only_the_files_that_are_shipped(tmp_path: Path) ->
     """As in a container, no installed package can be imported."""
     command = [sys.executable, "-S", "-B", "-P", "-c", "import galera_swarm.services.supervisor.__main__"]
     subprocess.run(command, cwd=tmp_path, env={"PYTHONPATH": str(program_dir())}, check=True, timeout=60)
+
+
+@pytest.mark.parametrize("flavor", ["mariadb", "percona-xtradb-cluster"])
+def test_the_largest_bundle_fits_into_a_docker_config(flavor) -> None:
+    texts = script_texts(flavor, ["etcd"]) | supervisor_texts()
+    assert len(bundle(texts, into=INSIDE, start="entrypoint").encode()) < 500 << 10
