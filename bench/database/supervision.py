@@ -7,7 +7,7 @@ from contextlib import ExitStack
 
 from bench.database.release import OURS, RELEASED
 from bench.idle import processor_seconds
-from bench.stage import Stage, timed
+from bench.stage import Stage
 from tests.e2e.galera_service.default_cluster import NUMBERS, default_cluster
 from tests.e2e.galera_service.members import RUN_DIR, Members
 
@@ -74,4 +74,7 @@ def _megabytes(members: Members) -> float:
 
 def _crash(members: Members) -> float:
     members.kill(*NUMBERS)
-    return timed(lambda: (members.start(*NUMBERS), members.synced(*NUMBERS)))
+    begun = time.monotonic()
+    members.start(*NUMBERS)
+    members.synced(*NUMBERS)
+    return time.monotonic() - begun
