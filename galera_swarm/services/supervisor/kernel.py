@@ -1,9 +1,11 @@
 """Reads the kernel's counters of the server's threads and of its disk."""
 
+import fcntl
 import os
 import re
 import sys
 from collections.abc import Iterable
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -11,6 +13,8 @@ from galera_swarm.services.supervisor.counters import Disk, Thread
 
 #: 0CEA is port 3306, and 0A is the state LISTEN.
 _LISTENS = re.compile(rb":0CEA 0+:0000 0A ")
+#: Its answer has 1024 bytes: two numbers, and then the UUID (btrfs_ioctl_fs_info_args in linux/btrfs.h).
+_BTRFS_IOC_FS_INFO = 0x8400941F
 
 
 def read(path: str) -> bytes:
@@ -31,7 +35,7 @@ def stat_fields(process: str) -> list[bytes]:
 class Kernel:
     data_dir: Path
     proc: str = "/proc"
-    block: str = "/sys/block"
+    btrfs: str = "/sys/fs/btrfs"
 
     def server_listens(self) -> bool:
         return bool(_LISTENS.search(read(f"{self.proc}/net/tcp")))
@@ -50,21 +54,22 @@ class Kernel:
         return found
 
     def disk(self) -> Disk:
-        """ZFS and NFS have no row in diskstats, so all disks together stand in for them.
-
-        Btrfs has no real device number, so the name is matched too. On LUKS or LVM, the mount shows the
-        mapper's name, and the counters the kernel's (dm-0).
-        """
+        """ZFS and NFS have no row in diskstats, so all disks together stand in for them."""
         mounts = [line.split() for line in read(f"{self.proc}/self/mountinfo").splitlines()]
-        own = [mount for mount in mounts if mount[4] == os.fsencode(self.data_dir)][-1:]
-        names = {name for mount in own for name in (mount[2], mount[-2].rpartition(b"/")[2])}
+        numbers = [mount[2] for mount in mounts if mount[4] == os.fsencode(self.data_dir)][-1:]
+        names = self._btrfs_devices()
         rows = [line.split() for line in read(f"{self.proc}/diskstats").splitlines()]
-        rows = [row for row in rows if names & self._names(row)][:1] or rows
-        return Disk(*(sum(int(row[column]) for row in rows) for column in (3, 7, 11)))
+        own = [row for row in rows if b"%b:%b" % (row[0], row[1]) in numbers or row[2] in names]
+        return Disk(*(sum(int(row[column]) for row in own or rows) for column in (3, 7, 11)))
 
-    def _names(self, row: list[bytes]) -> set[bytes]:
-        mapped = read(f"{self.block}/{row[2].decode()}/dm/name").strip() if row[2].startswith(b"dm-") else b""
-        return {b"%b:%b" % (row[0], row[1]), row[2], mapped or row[2]}
+    def _btrfs_devices(self) -> list[bytes]:
+        """Btrfs has no real device number, and a mount may name its device by an alias, such as /dev/root."""
+        with suppress(OSError), ExitStack() as stack:  # Other filesystems refuse the request.
+            stack.callback(os.close, directory := os.open(self.data_dir, os.O_RDONLY))
+            uuid = fcntl.ioctl(directory, _BTRFS_IOC_FS_INFO, bytes(1024))[16:32].hex()
+            filesystems = (path for path in Path(self.btrfs).iterdir() if path.name.replace("-", "") == uuid)
+            return [device.name.encode() for path in filesystems for device in path.glob("devices/*")]
+        return []
 
     def free_kib(self) -> int:
         """A disk that fails is not known to be full."""

@@ -1,7 +1,9 @@
 """How work is told from waiting, and when a hung disk costs a restart, with a fake /proc."""
 
+import fcntl
 from dataclasses import dataclass
 from pathlib import Path
+from uuid import UUID
 
 import pytest
 
@@ -16,7 +18,7 @@ from tests.unit.services.supervisor.stalls.fake_stall import FakeStall, row
 
 WAITS, BURNS = ("S 0 0", "S 90000 1"), ("S 0 0", "S 300000000 9")
 IDLE_DISK, BUSY_DISK, DEAD_DISK = ("5 0", "6 0"), ("5 3", "6 3"), ("5 3", "5 3")
-BTRFS = "0:45 /v {} rw master:1 - btrfs /dev/xvdc rw"
+EXT4 = "202:32 /v {} rw master:1 - ext4 /dev/root rw"
 
 
 @dataclass(frozen=True)
@@ -26,7 +28,7 @@ class FakeKernel(Kernel):
     def free_kib(self):
         return self.kilobytes
 
-    def show(self, threads, disk, mount=BTRFS, reads=1):
+    def show(self, threads, disk, mount=EXT4, reads=1):
         """A thread is STATE NANOSECONDS SWITCHES, and the disk WRITES IN_PROGRESS."""
         files = {"self/mountinfo": f"9 8 {mount.format(self.data_dir)}"}
         for thread, facts in threads.items():
@@ -158,16 +160,27 @@ def test_a_late_answer_proves_nothing_and_all_threads_stand_in_for_unknown_ones(
     )
 
 
-@pytest.mark.parametrize(("name", "in_progress"), [("data", 32), ("swap", 0)])
-def test_btrfs_on_a_mapped_device(tmp_path, name, in_progress):
+@pytest.mark.parametrize(
+    ("devices", "disk"),
+    [
+        (["loop1"], Disk(1, 1, 0)),
+        (["dm-0"], Disk(9, 9, 32)),
+        (["loop1", "dm-0"], Disk(10, 10, 32)),
+        ([], Disk(110, 110, 32)),
+    ],
+    ids=["an alias", "LUKS", "two devices", "unknown"],
+)
+def test_the_devices_of_btrfs_are_found_by_its_uuid(tmp_path, monkeypatch, devices, disk):
+    uuid = UUID("7cfd9924-fbda-11f1-9200-e28b48c4bc0d")
+    monkeypatch.setattr(fcntl, "ioctl", lambda *_: bytes(16) + uuid.bytes + bytes(992))
     files = {
-        "self/mountinfo": "1 2 0:45 / /v rw - btrfs /dev/mapper/data rw",
-        "diskstats": "253 0 dm-0 9 0 0 0 9 0 0 0 32\n253 1 dm-1 9 0 0 0 9 0 0 0 0",
-        "dm-0/dm/name": name,
-        "dm-1/dm/name": "data",
+        "self/mountinfo": f"1 2 0:45 / {tmp_path} rw - btrfs /dev/xvdc rw",
+        "diskstats": "253 0 dm-0 9 0 0 0 9 0 0 0 32\n7 1 loop1 1 0 0 0 1 0 0 0 0\n"
+        "8 0 sda 100 0 0 0 100 0 0 0 0",
+        f"{UUID(int=1)}/devices/sda": "",
     }
-    write_files(tmp_path, files)
-    assert Kernel(Path("/v"), str(tmp_path), str(tmp_path)).disk() == Disk(9, 9, in_progress)
+    write_files(tmp_path, files | {f"{uuid}/devices/{name}": "" for name in devices})
+    assert Kernel(tmp_path, str(tmp_path), str(tmp_path)).disk() == disk
 
 
 @pytest.mark.parametrize(
@@ -188,7 +201,7 @@ class HungDisk:
     writes_every: int = 999
     peer: str = "applied=20 flow=free"
     galera_state: str = "synced"
-    mount: str = "202:32 / {} rw - ext4 /dev/root rw"
+    mount: str = EXT4
 
 
 ZFS = "0:45 / {} rw - zfs tank/docker rw"
