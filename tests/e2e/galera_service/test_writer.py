@@ -198,9 +198,8 @@ def test_a_members_poller_reconnects_without_a_new_client(balancers: Balancers) 
     sessions: dict[str, set[int]] = {}
 
     def one_client_had_several() -> bool:
-        client = members.inside(number, "grep -las '[u]nbuffered' /proc/[0-9]*/cmdline | head -n 1")
-        session = polling_session(members, number)
-        if client and session:
+        client = members.inside(number, "cat /dev/shm/galera-swarm/job-run_supervisor")
+        if session := polling_session(members, number):
             sessions.setdefault(client, set()).add(session)
         return len(sessions.get(client, ())) > 2  # the client may have changed between the two questions
 
