@@ -136,6 +136,8 @@ def test_a_copy_is_exact_while_a_client_writes_and_keeps_the_old_rows(members: M
         "ALTER TABLE app.odd ADD token UUID DEFAULT UUID() UNIQUE",
     ):
         members.sql(1, statement, 120)
+    # The sessions below do not wait, and a copy ends early if the table changes under it.
+    assert distinct(members, "SELECT COUNT(token) FROM app.odd") == {((9001,),)}
 
     def session(n: int, stack: ExitStack):
         opened = stack.enter_context(members.connection(n, 60))
