@@ -25,7 +25,7 @@ def supervision(stage: Stage) -> None:
         for members in clusters.values():
             members.await_lifelines(*NUMBERS)
         before, begun = {name: _seconds(members) for name, members in clusters.items()}, time.monotonic()
-        time.sleep(IDLE_SECONDS)
+        time.sleep(IDLE_SECONDS)  # This is the measured period.
         used = {name: _seconds(members) - before[name] for name, members in clusters.items()}
         percent = {name: 100 * seconds / (time.monotonic() - begun) for name, seconds in used.items()}
         stage.ratio(

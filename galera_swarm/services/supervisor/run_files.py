@@ -130,9 +130,15 @@ class RunFiles:
         ):
             fifo.write(b"\n")
 
-    def step_down(self) -> None:
+    def mark_step_down(self, text: str = "") -> None:
         """Tell the entrypoint that the server is stopped on purpose, so that the member decides again."""
         self.flag("step_down", is_set=True)
+        if text:
+            self.try_write("step_down", text)
+
+    def step_down(self) -> None:
+        """Also turn clients away at once."""
+        self.mark_step_down()
         self.try_write("phase", "stopping")
         self.wake_role()
 

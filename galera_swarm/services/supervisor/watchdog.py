@@ -40,8 +40,7 @@ class Watchdog:
         if error and self._is_overdue(seconds) and self._watched_server() == run:
             text = f"The server has not answered SQL for {seconds} s ({error}); restarting it"
             Reports(self.files).set_reason(_CODE, text)
-            self.files.flag("step_down", is_set=True)
-            self.files.try_write("step_down", _CODE)
+            self.files.mark_step_down(_CODE)
             self._silent_run = ""
             self.kill(pid := int(run.rpartition("/")[2]), SIGTERM)
             self.sleep(_SHUTDOWN_SECONDS)

@@ -38,9 +38,7 @@ class JoinWatch:
         self._join, retry = rules.follow_join(self._join, self._observe())
         if retry and self._joining_server() == run:  # The query takes time.
             Reports(self.files).say(retry.text)
-            self.files.flag("step_down", is_set=True)
-            if retry.is_cancelled:
-                self.files.try_write("step_down", "cancelled")
+            self.files.mark_step_down("cancelled" if retry.is_cancelled else "")
             self.kill(int(run.rpartition("/")[2]), SIGKILL)
 
     def _observe(self) -> Joiner:
