@@ -1,35 +1,28 @@
-"""The members' scripts in one directory, as in a container. They find each other only there."""
+"""A member's program in one directory, as in a container."""
 
 import hashlib
 import tempfile
 from functools import cache
 from pathlib import Path
 
-from components.galera.member_files import supervisor_texts
+from components.galera.member_files import script_texts, supervisor_texts
+from components.galera.script_bundle import pymysql_texts
 
 _ROOT = Path(__file__).resolve().parents[1]
-SOURCE = _ROOT / "galera_swarm" / "services" / "galera"
-#: These stay subdirectories, since their scripts replace others of the same name.
-OVERLAYS = ("etcd", "percona")
 
 
 @cache
-def program_dir(source: Path = SOURCE) -> Path:
-    """Return a copy of `source`, which may be an earlier release's, without the folders that group its
-    scripts.
+def program_dir(released: Path | None = None) -> Path:
+    """Return today's program as a stack gets it, or a copy of an earlier release's services/galera.
 
     The copy is named after its content and is kept, because a container that mounts it may outlive the test.
     """
-    scripts = {
-        f"{path.parent.name}/{path.name}" if path.parent.name in OVERLAYS else path.name: (
-            path.stat().st_mode,
-            path.read_bytes(),
-        )
-        for path in sorted(source.rglob("*"))
-        if path.is_file()
-    }
-    if source == SOURCE:
-        scripts |= {name: (0o644, text.encode()) for name, text in sorted(supervisor_texts().items())}
+    if released:  # Two of its folders have scripts that replace others of the same name.
+        paths = (path for path in released.rglob("*") if path.parent.name not in ("etcd", "percona"))
+        scripts = {path.name: (path.stat().st_mode, path.read_bytes()) for path in sorted(paths) if path.is_file()}
+    else:
+        texts = script_texts() | supervisor_texts() | pymysql_texts()
+        scripts = {name: (0o755, text.encode()) for name, text in sorted(texts.items())}
     digest = hashlib.sha256(repr(scripts).encode()).hexdigest()[:12]
     copy = _ROOT / ".test-results" / "member-scripts" / digest
     if not copy.exists():

@@ -110,9 +110,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
         self._name, self._args, self.image = name, args, args.cluster.image
         self._places = places_of(args.services)
         validated = tried(name, args.cluster, self._volumes(), parent=self)
-        files = member_files(
-            name, args.cluster, parent=self, tried=validated, instead=["etcd"] if args.etcd else []
-        )
+        files = member_files(name, args.cluster, parent=self, tried=validated)
         self.monitor_password = files.monitor_password
         self.root_password, self.exchange_token = files.root_password, files.exchange_token
         self._files = [*files.files, *self._etcd_files(files)]

@@ -1,6 +1,5 @@
 """The files in a member's container, in both modes: scripts, the user's my.cnf and passwords."""
 
-from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -16,27 +15,24 @@ from providers.secrets import RandomPassword, RandomPasswordArgs
 
 #: The container starts PROGRAM, which unpacks the scripts into INSIDE.
 INSIDE = "/opt/galera-swarm"
-PROGRAM = f"{INSIDE}.sh"
+PROGRAM, _LIBRARY = f"{INSIDE}.sh", f"{INSIDE}-library.sh"
 #: Only a last resort: a member itself kills a shutdown that makes no progress.
 STOP_GRACE = "6h"
 #: Lets the supervisor, and the server's thread that ends sessions for memory, run before busy sessions do.
 #: The server, which does not run as root, does not have it.
 CAPABILITIES = ("CAP_SYS_NICE",)
-#: Directories with a flavor's own scripts, which override MariaDB's.
-_FLAVOR_DIRECTORIES: Mapping[Name, tuple[str, ...]] = {"mariadb": (), "percona-xtradb-cluster": ("percona",)}
-_SCRIPTS = Path(__file__).resolve().parents[2] / "galera_swarm" / "services" / "galera"
-#: The folders that group the scripts by job. A container has all scripts directly in INSIDE, where commands
-#: find them in members of every release.
-_FOLDERS = ("bootstrap", "election", "peers", "server", "supervision", "transfer")
+_SERVICES = Path(__file__).resolve().parents[2] / "galera_swarm" / "services"
 #: The supervisor, and the agents' modules that it imports.
 _SUPERVISOR = (
     "supervisor/**/*.py",
-    "supervisor/*.sql",
-    *(f"agent_common/{name}.py" for name in ("login", "orders", "session", "waiting")),
+    "supervisor/**/*.sql",
+    *(
+        f"agent_common/{name}.py"
+        for name in ("client_options", "dumps", "login", "orders", "quoting", "session", "waiting")
+    ),
 )
-#: The script that validates a configuration. It is not shipped to members, so even a change of its code
-#: restarts none.
-TRIAL = "trial"
+#: This validates a configuration. It is not shipped to members, so a change of its code restarts none.
+TRIAL = "galera_swarm/services/supervisor/trial.py"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -61,13 +57,11 @@ def member_files(
     *,
     parent: pulumi.Resource,
     tried: pulumi.Resource,
-    instead: Sequence[str] = (),
 ) -> MemberFiles:
     """Declare the files of a cluster's members.
 
     tried: the check that mariadbd accepts `cluster.my_cnf`. A refused one never becomes a Docker config, so
     reverting the setting leaves everything as it was.
-    instead: directories below `services/galera` whose scripts are added, or override those of the same name.
     """
     child = pulumi.ResourceOptions(parent=parent)
 
@@ -78,15 +72,7 @@ def member_files(
     given = cluster.root_password
     root = password("root") if given is None else pulumi.Output.secret(given)
     salt = password("file-salt")
-    texts = script_texts(cluster.flavor, instead) | supervisor_texts()
-    del texts[TRIAL]
-    files = [
-        SwarmFile(
-            f"{name}-scripts",
-            SwarmFileArgs(path=PROGRAM, content=bundle(texts, into=INSIDE, start="entrypoint"), mode=0o555),
-            child,
-        )
-    ]
+    files = [SwarmFile(f"{name}-{end}", args, child) for end, args in member_bundles().items()]
     files.append(
         SwarmFile(
             f"{name}-my-cnf",
@@ -109,27 +95,29 @@ def member_files(
     )
 
 
-def script_texts(flavor: Name, instead: Sequence[str] = ()) -> dict[str, str]:
-    """Return the scripts in `services/galera` by name, without comments. See `member_files` for `instead`."""
-    scripts = {
-        script.name: script
-        for directory in (".", *_FOLDERS, *_FLAVOR_DIRECTORIES[flavor], *instead)
-        for script in (_SCRIPTS / directory).iterdir()
-        if script.is_file() and script.suffix != ".md"
-    }
-    return {script: _shipped(path) for script, path in scripts.items()}
+@cache
+def script_texts() -> dict[str, str]:
+    """Return the scripts in `services/galera` by name, without comments."""
+    scripts = filter(Path.is_file, (_SERVICES / "galera").iterdir())
+    return {script.name: without_comments(script.name, script.read_text("utf-8")) for script in scripts}
 
 
 @cache
 def supervisor_texts() -> dict[str, str]:
-    """Return the supervisor's files by their paths in a container, without comments, and PyMySQL's."""
-    paths = [path for pattern in _SUPERVISOR for path in _SCRIPTS.parent.glob(pattern)]
-    own = {path.relative_to(_SCRIPTS.parents[2]).as_posix(): path.read_text("utf-8") for path in paths}
-    return {name: without_comments(name, text) for name, text in (own | pymysql_texts()).items()}
+    """Return the supervisor's files by their paths in a container, without comments."""
+    paths = [path for pattern in _SUPERVISOR for path in _SERVICES.glob(pattern)]
+    own = {path.relative_to(_SERVICES.parents[1]).as_posix(): path.read_text("utf-8") for path in paths}
+    return {name: without_comments(name, text) for name, text in own.items()}
 
 
-def _shipped(script: Path) -> str:
-    return without_comments(script.name, script.read_text("utf-8"))
+def member_bundles() -> dict[str, SwarmFileArgs]:
+    """Return the two files that unpack a member's program into INSIDE, by the ends of their names."""
+    own = {name: text for name, text in (script_texts() | supervisor_texts()).items() if name != TRIAL}
+    program = bundle(own, into=INSIDE, start="entrypoint", first=_LIBRARY)
+    return {
+        "scripts": SwarmFileArgs(path=PROGRAM, content=program, mode=0o555),
+        "library": SwarmFileArgs(path=_LIBRARY, content=bundle(pymysql_texts(), into=INSIDE)),
+    }
 
 
 def container_user(flavor: Name) -> str | None:
@@ -144,7 +132,7 @@ def secret_file(
     salt: pulumi.Input[str],
     opts: pulumi.ResourceOptions,
 ) -> SwarmFile:
-    """Return a secret of the members, such as `root_password`, at the path where their scripts read it."""
+    """Return a secret of the members, such as `root_password`, at the path where their supervisor reads it."""
     return SwarmFile(
         f"{name}-{role.replace('_', '-')}",
         SwarmFileArgs(path=f"/run/secrets/galera_{role}", content=content, mode=0o400, salt=salt),

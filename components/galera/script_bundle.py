@@ -17,9 +17,9 @@ class BundleError(ValueError):
     """A script cannot be bundled unchanged."""
 
 
-def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
+def bundle(scripts: Mapping[str, str], *, into: str, start: str = "", first: str = "") -> str:
     """Return a bash script that writes `scripts` (name to text) below `into`, then executes the one named
-    `start`.
+    `start`, if any. first: the path of another bundle to unpack, since a Docker config holds at most 500 KiB.
 
     It needs only bash and coreutils. It is not compressed, because its digest decides whether containers are
     recreated, and compressed data differs between zlib versions.
@@ -30,6 +30,7 @@ def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
     directories = sorted({quote(f"{into}/{name}".rpartition("/")[0]) for name in scripts})
     # The kernel drops a signal for PID 1 unless it has a handler.
     lines = ["#!/bin/bash", "trap 'exit 143' TERM", "set -euo pipefail", "umask 022"]
+    lines += [f"bash {quote(first)}"] * bool(first)
     lines.append(f"mkdir -p {' '.join(directories)}")
     for name, path in paths.items():
         text, end = scripts[name], f"### end of {name}"
@@ -37,7 +38,7 @@ def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
             problem = f"{name} cannot be bundled: let it end with a newline, and have no line {end!r}"
             raise BundleError(problem)
         lines += [f"cat >{path} <<{quote(end)}", text.removesuffix("\n"), end]
-    lines += [f"chmod 0555 {' '.join(paths.values())}", f'exec {paths[start]} "$@"']
+    lines += [f"chmod 0555 {' '.join(paths.values())}", *([f'exec {paths[start]} "$@"'] if start else [])]
     return "\n".join(lines) + "\n"
 
 
@@ -55,16 +56,13 @@ def python_bundle(sources: Path, *, into: str, start: str = "do") -> str:
         paths[path.relative_to(code).as_posix()] = path
     texts = {name: path.read_text("utf-8") for name, path in paths.items()}
     texts |= {name: without_docstrings(text) for name, text in texts.items() if name.endswith(".py")}
-    library = {name: without_comments(name, text) for name, text in pymysql_texts().items()}
-    return bundle(texts | library, into=into, start=start)
+    return bundle(texts | pymysql_texts(), into=into, start=start)
 
 
 @cache
 def pymysql_texts() -> dict[str, str]:
-    """Return the files of the installed PyMySQL by their paths."""
+    """Return the files of the installed PyMySQL by their paths, without comments."""
     spec = find_spec("pymysql")
     library = Path(spec.origin if spec and spec.origin else "").parent
-    return {
-        path.relative_to(library.parent).as_posix(): path.read_text("utf-8").rstrip("\n") + "\n"
-        for path in library.rglob("*.py")
-    }
+    paths = {path.relative_to(library.parent).as_posix(): path for path in library.rglob("*.py")}
+    return {name: without_comments(name, path.read_text("utf-8").rstrip("\n") + "\n") for name, path in paths.items()}

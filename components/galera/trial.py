@@ -1,19 +1,26 @@
 """Validates the members' configuration by starting a throwaway server with it, before any member changes."""
 
+import re
 from collections.abc import Sequence
 
 import pulumi
 
 from components.galera.cluster_args import ClusterArgs
-from components.galera.member_files import INSIDE, TRIAL, script_texts
+from components.galera.member_files import INSIDE, supervisor_texts
 from components.galera.script_bundle import bundle
-from galera_swarm.settings.flavors import Name
 from galera_swarm.settings.sizing import GCACHE, REDO_LOG
 from providers.galera import MemberVolume, TriedConfiguration, TriedConfigurationArgs
+from providers.galera.trial import PYTHON_DIRECTORY
 from providers.galera.tried_configuration import WITHOUT_TLS
 
-#: The scripts that write a configuration and initialise a data directory.
-_NEEDED = ("member.sh", "flavor.sh", "server.sh", "birth.sh", "scripts.sh")
+#: The modules that write a configuration and initialise a data directory. A change to one repeats the trial.
+_NEEDED = re.compile(
+    r".*/(flavors/.*|(trial|time_zones|programs|priority|kernel|counters|log|server_log|member|settings|volume"
+    r"|run_files|client_options|dumps|login)\.py)"
+)
+_START = f"""#!/bin/bash
+PYTHONPATH={INSIDE} exec {PYTHON_DIRECTORY}/python -S -B -P -X utf8 -m galera_swarm.services.supervisor.trial
+"""
 #: The server only has to start, and the running member may leave little memory.
 _BUFFER_POOL_MB = 32
 
@@ -33,7 +40,8 @@ def tried(
         TriedConfigurationArgs(
             members=members,
             image=cluster.image,
-            scripts=trial_scripts(cluster.flavor),
+            scripts=trial_scripts(),
+            python_image=cluster.python_image,
             my_cnf=cluster.my_cnf,
             settings={**settings, "GALERA_BUFFER_POOL_MB": str(_BUFFER_POOL_MB)},
             past=cluster.upgrade_past,
@@ -49,7 +57,7 @@ def tried(
     )
 
 
-def trial_scripts(flavor: Name) -> str:
-    """Return the bundle that runs the validation inside the image (services/galera/server/trial)."""
-    texts = script_texts(flavor)
-    return bundle({name: texts[name] for name in (TRIAL, *_NEEDED)}, into=INSIDE, start=TRIAL)
+def trial_scripts() -> str:
+    """Return the bundle that runs the validation inside the image (services/supervisor/trial.py)."""
+    texts = {name: text for name, text in supervisor_texts().items() if _NEEDED.fullmatch(name)}
+    return bundle(texts | {"trial": _START}, into=INSIDE, start="trial")

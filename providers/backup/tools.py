@@ -7,13 +7,13 @@ out of their own images.
 import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any, ClassVar
 
 import pulumi
 from pulumi.dynamic import ReadResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
+from providers.python_copy import copy_python
 from providers.ssh import SshError, SshInputs, Target, connect
 from providers.stateless import RepeatedProvider, gone
 from providers.swarm.pinned_image import PULL_SECONDS
@@ -89,8 +89,7 @@ def copy_commands(volume: str, image: str, python_image: str) -> list[list[str]]
 
 def python_command(volume: str, image: str) -> list[str]:
     """Return the docker command that copies an image's Python into the volume."""
-    script = Path(__file__).with_name("portable_python.py").read_text()
-    return [*_run(volume), "--user=0", "--entrypoint=python3", image, "-c", script, "/tools"]
+    return [*_run(volume), *copy_python(image, "/tools")]
 
 
 def _run(volume: str) -> list[str]:

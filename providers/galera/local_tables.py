@@ -20,16 +20,12 @@ from providers.containers import find_container
 from providers.galera.errors import GaleraError
 from providers.galera.running_members import PATIENCE_SECONDS
 from providers.galera.upgrade_path import UNTOUCHED
+from providers.member_login import ROOT_CLIENT
 from providers.ssh import Completed, SshError, Target, connect
 
 _SECONDS = 120
 _OWN_MODE = re.compile(r"(?im)^\s*(loose[-_])?wsrep[-_]mode\s*=")
-_CLIENT = """. /opt/galera-swarm/member.sh && . /opt/galera-swarm/server.sh || exit
-login=$(mktemp "$run_dir/login.XXXXXXXX") || exit
-trap 'rm -f "$login"' EXIT
-client_config "$login" root "$secrets_dir/galera_root_password"
-"$(program mariadb mysql)" --defaults-file="$login" --connect-timeout=5 --default-character-set=utf8mb4 -NB
-"""
+_CLIENT = f"{ROOT_CLIENT} --connect-timeout=5 --default-character-set=utf8mb4 -NB"
 #: Prints the mode, and each table with its stored columns and its triggers. Servers without `wsrep_mode`
 #: fail at once, and so do members outside the primary component.
 _QUERY = """SET wsrep_sync_wait = 1, sql_mode = '', sql_select_limit = 1000000000;

@@ -8,6 +8,7 @@ from typing import Any
 from providers.containers import find_container
 from providers.galera.upgrade_path import MemberRun, Release
 from providers.galera.volume_state import QUERY_SECONDS, locating
+from providers.member_login import ROOT_CLIENT
 from providers.ssh import Session, SshError, Target, connect
 
 #: How long to wait for a server before its member counts as unreachable.
@@ -27,11 +28,7 @@ docker exec "$c" sh -c '
     sed "s/^[^ ]* /view\t/" /dev/shm/galera-swarm/view_now
     exec "$(command -v mariadb || command -v mysql)" --defaults-file=/dev/shm/galera-swarm/monitor.cnf \
         --connect-timeout=5 -NBe "$0"' {facts} 2>/dev/null
-docker exec "$c" bash -c '. /opt/galera-swarm/member.sh && . /opt/galera-swarm/server.sh || exit
-    login=$(mktemp "$run_dir/login.XXXXXXXX") || exit
-    client_config "$login" root "$secrets_dir/galera_root_password"
-    "$(program mariadb mysql)" --defaults-file="$login" --connect-timeout=5 -NBe "$0"
-    rm -f "$login"' {versioned} 2>/dev/null
+docker exec "$c" bash -c {root_client} {versioned} 2>/dev/null
 exit 0
 """
 _FACTS = (
@@ -55,6 +52,7 @@ def member_run(server: Session, member: Mapping[str, Any]) -> MemberRun:
             locating=locating(member),
             container=container,
             facts=shlex.quote(_FACTS),
+            root_client=shlex.quote(f'{ROOT_CLIENT} --connect-timeout=5 -NBe "$0"'),
             versioned=shlex.quote(_VERSIONED),
         ),
         timeout_seconds=QUERY_SECONDS,

@@ -1,4 +1,4 @@
-"""Validates the members' image and configuration by a test start on a server (services/galera/server/trial).
+"""Validates the members' image and configuration by a test start on a server (services/supervisor/trial.py).
 
 `TriedConfiguration` runs it during `up`, before any member restarts. The container has no network and only
 throwaway data, and it stops with the SSH session. It prints `good`, `refused LINE` or `failed`, then `by` and
@@ -14,9 +14,11 @@ from typing import Any
 from providers.containers import find_container
 from providers.galera.errors import GaleraError
 from providers.galera.upgrade_path import UNKNOWN, Release
+from providers.python_copy import copy_python
 from providers.ssh import Session
 
 LABEL = "galera-swarm.trial"
+PYTHON_DIRECTORY = "/opt/galera-swarm-python"
 #: The overall timeout. Finding a refused line takes several starts, and the image may have to be pulled.
 TRIAL_SECONDS = 900.0
 #: The most server output to include in a message.
@@ -25,7 +27,8 @@ MOST_CHARACTERS = 400
 #: Removes the containers of a killed run, and queries the settings that a running member's data was created
 #: with. It uses the member's monitor login, since any account may read these variables.
 _PREPARE = r"""
-docker ps -aq --filter label={label} | xargs -r docker rm -fv >/dev/null
+clean_up() {{ docker ps -aq --filter label={label} | xargs -r docker rm -fv >/dev/null; }}
+clean_up
 {container}
 [ -z "$c" ] || data=$(docker exec "$c" sh -c 'exec "$(command -v mariadb || command -v mysql)" \
     --defaults-file=/dev/shm/galera-swarm/monitor.cnf --connect-timeout=5 -NBe "$0"' {facts} 2>/dev/null)
@@ -35,12 +38,18 @@ _FACTS = (
     " @@innodb_undo_tablespaces, ' lower_case_table_names=', @@lower_case_table_names,"
     " ' loose_time_zones=', CONVERT_TZ('2024-01-15 12:00:00', 'UTC', 'Europe/Berlin') IS NOT NULL)"
 )
-#: The OOM score makes the kernel kill this container, not a member, when memory is short.
-_RUN = (
-    "exec docker run --rm --interactive --network none --log-driver none --label {label} --user 0"
-    ' --oom-score-adj 1000 --cpu-shares 512 --env "GALERA_TRIAL_DATA=$data" {settings} --entrypoint bash'
-    " {image} -s"
-)
+#: The run has a Python of its own, since the members' is installed only after it. The OOM score makes the
+#: kernel kill this container, not a member, when memory is short.
+_RUN = r"""
+docker run --name {label}-$$ --network none --log-driver none --label {label} --volume {directory} \
+    {copy_python} </dev/null >&2 &&
+    docker run --rm --interactive --network none --log-driver none --label {label} --user 0 \
+        --volumes-from {label}-$$:ro --oom-score-adj 1000 --cpu-shares 512 --env "GALERA_TRIAL_DATA=$data" \
+        {settings} --entrypoint bash {image} -s
+status=$?
+clean_up
+exit $status
+"""
 _MAY_BE_SECRET = re.compile(r"passw|passphrase|secret|auth|token|filekey", re.IGNORECASE)
 
 
@@ -71,7 +80,11 @@ def tried_on(server: Session, member: Mapping[str, Any], props: Mapping[str, Any
     settings = " ".join(f"--env {shlex.quote(f'{k}={v}')}" for k, v in sorted(props["settings"].items()))
     container = find_container(str(member.get("service") or member["member"]))
     command = _PREPARE.format(label=LABEL, container=container, facts=shlex.quote(_FACTS)) + _RUN.format(
-        label=LABEL, settings=settings, image=shlex.quote(str(props["image"]))
+        label=LABEL,
+        settings=settings,
+        image=shlex.quote(str(props["image"])),
+        directory=PYTHON_DIRECTORY,
+        copy_python=shlex.join(copy_python(str(props["python_image"]), PYTHON_DIRECTORY)),
     )
     done = server.run(
         command,

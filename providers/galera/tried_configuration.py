@@ -38,7 +38,7 @@ class TriedConfigurationArgs:
     """The image and configuration that the members are about to receive.
 
     members: the validation runs on the first of their servers that can run it.
-    image: the pinned image. scripts: the script bundle that runs the test start.
+    image: the pinned image. scripts: the script bundle that runs the test start, on python_image's Python.
     my_cnf: the user's option file. settings: the environment variables that affect the configuration.
     past: long-term releases that an upgrade may skip. absent: permanently lost members.
     backed_up: whether the members have backup agents.
@@ -50,6 +50,7 @@ class TriedConfigurationArgs:
     members: Sequence[MemberVolume]
     image: pulumi.Input[str]
     scripts: str
+    python_image: pulumi.Input[str]
     my_cnf: str
     settings: Mapping[str, pulumi.Input[str]]
     past: Sequence[str] = ()

@@ -18,6 +18,7 @@ from galera_swarm.services.agent_common.login import AGENT_USER
 from providers.galera.accounts import POLICIES
 from providers.galera.grants import Grants, is_demoted, shown
 from providers.galera.user_provider import MONITORING_USER
+from providers.member_login import LOGIN_OPTIONS
 from providers.ssh import Completed, Session
 
 #: The errors that a repair of the account can cure. `up` must not reset accounts because a server is full.
@@ -61,7 +62,7 @@ class Account(NamedTuple):
 
 _ALL = {"*.*": frozenset({"ALL PRIVILEGES", "GRANT OPTION"})}
 _SST = ("RELOAD", "PROCESS", "LOCK TABLES", "BINLOG MONITOR", "REPLICATION SLAVE ADMIN", "CONNECTION ADMIN")
-#: As account_statements in services/galera/server/flavor.sh creates them.
+#: As services/supervisor/flavors/mariadb_accounts.sql creates them.
 OWN = (
     Account("root@localhost", "upgrades, events and `galera-swarm sql`", "root", _ALL),
     Account("root@%", "`up` and other commands", "root", _ALL),
@@ -170,7 +171,7 @@ def administer(session: Session | Host, service: str, statements: str, *, before
     """
     local = """SET NAMES utf8mb4; SET wsrep_sync_wait = 0; SET wsrep_on = OFF, sql_log_bin = OFF,
         slow_query_log = OFF, sql_mode = '', sql_quote_show_create = ON, sql_select_limit = 1000000000;"""
-    functions = Path(__file__).with_suffix(".sh").read_text()
+    functions = LOGIN_OPTIONS + Path(__file__).with_suffix(".sh").read_text()
     script = f"{functions}{before}\nadminister {shlex.quote(local + statements)}\n"
     return in_member(session, service, script, seconds=QUERY_SECONDS)
 

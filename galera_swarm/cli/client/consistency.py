@@ -1,13 +1,13 @@
-"""Parses the output of `services/galera/supervision/consistency show`, for `status` and repairs.
+"""A member's incidents and differences, for `status` and repairs.
 
 Galera evicts ("votes out") a member on which a statement had another outcome than on the majority. The member
 records that as an incident, and can keep its old data for inspection.
 """
 
-from collections.abc import Iterable
+from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Any
 
-PROGRAM = "/opt/galera-swarm/consistency"
 #: Where a member keeps its old data, inside its container.
 KEPT_IN = "/var/lib/mysql/.galera-swarm/voted-out"
 
@@ -78,20 +78,6 @@ class Findings:
     incidents: tuple[Incident, ...] = ()
 
 
-def parse_findings(lines: Iterable[str]) -> Findings:
-    """Parse a member's incidents. Lines of a kind that this release does not know are skipped."""
-    incidents = []
-    for line in lines:
-        match ["" if field == "-" else field for field in line.split("\t")]:
-            case ["voted-out", time, state, data, position, votes, statement, *_]:
-                incidents.append(
-                    Incident(
-                        time=int(time),
-                        is_new=state == "new",
-                        data=data,
-                        position=position,
-                        votes=votes,
-                        statement=statement,
-                    )
-                )
-    return Findings(incidents=tuple(incidents))
+def findings_in(reply: Mapping[str, Any]) -> Findings:
+    """Return the incidents in a member's reply."""
+    return Findings(incidents=tuple(Incident(**incident) for incident in reply["incidents"]))

@@ -1,12 +1,14 @@
 """Finds the Galera members of a deployed stack and queries their state, for `status` and the operations."""
 
+import json
+import shlex
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
-from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
-from galera_swarm.cli.client.consistency import Findings, parse_findings
+from galera_swarm.cli.client import older_members
+from galera_swarm.cli.client.consistency import Findings, findings_in
 from galera_swarm.cli.client.hosts import Host, hosts
 from galera_swarm.cli.client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
@@ -14,7 +16,8 @@ from providers.galera.reports import Report, parse_report
 from providers.galera.running_members import by_seniority
 from providers.ssh import Completed, Session, SshError, Target, connect
 
-QUERY = Path(__file__).resolve().with_name("query_member.sh")
+#: This passes a request to the supervisor (services/supervisor/control). Our marker precedes its reply.
+_ASK, _MARKER = "/opt/galera-swarm/ask", "JSON\n"
 #: Seconds to connect to a server before its members count as unreachable.
 SSH_SECONDS = 10.0
 #: Seconds for a member to answer. A hanging mariadbd takes four of them.
@@ -40,14 +43,15 @@ class Answer:
     """What a member reports.
 
     notes: the KEY=VALUE words that it sends to its peers, such as `epoch` (its start's ID) and `stalled`.
-    facts: its wsrep status variables and the other NAME=VALUE lines of query_member.sh.
-    tables: the lines of services/galera/supervision/tables. findings: the inconsistency votes that it lost.
+    facts: its wsrep status variables and what it does; "mute" is the error if its server does not answer.
+    tables, ddl: as in services/supervisor/findings.py. findings: the inconsistency votes that it lost.
     failure: why there is no answer; empty if there is one.
     """
 
     notes: Mapping[str, str] = field(default_factory=dict)
     facts: Mapping[str, str] = field(default_factory=dict)
-    tables: tuple[str, ...] = ()
+    tables: tuple[tuple[str, int, str, str], ...] = ()
+    ddl: tuple[int, str] | None = None
     findings: Findings = field(default_factory=Findings)
     failure: str = ""
     is_running: bool = True
@@ -55,7 +59,7 @@ class Answer:
 
     @property
     def state(self) -> str:
-        """Return Galera's state where mariadbd answers, otherwise the entrypoint's phase; or "stalled"."""
+        """Return Galera's state where mariadbd answers, otherwise the member's phase; or "stalled"."""
         if not self.is_running:
             return "not running"
         if self.timed_out:
@@ -84,6 +88,15 @@ class Answer:
         """Return whether it accepts queries. A donor does, since mariadb-backup does not block it."""
         is_primary = self.facts.get("wsrep_cluster_status") == "Primary"
         return is_primary and self.state in ("Synced", "Donor/Desynced")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Reply:
+    """failure: why the request was refused or got no reply; empty otherwise. exit_status: of the command."""
+
+    content: Mapping[str, Any] = field(default_factory=dict)
+    failure: str = ""
+    exit_status: int = 0
 
 
 def members_of(outputs: Outputs) -> list[Member]:
@@ -118,16 +131,31 @@ def failure_of(done: Completed) -> str:
     return "" if done.ok else done.stderr.strip() or done.reason()
 
 
+def ask(session: Session | Host, service: str, request: str, *, seconds: int, **arguments: object) -> Reply:
+    """Send a request to the member on this server. It may hold a secret. Raises SshError."""
+    line = shlex.quote(json.dumps({"request": request, **arguments}))
+    script = f"[[ ! -x {_ASK} ]] || {{ echo {_MARKER} echo {line} | {_ASK}; exit; }}\n"
+    done = in_member(
+        session, service, f"{script}{older_members.script_for(request, arguments)}\n", seconds=seconds
+    )
+    if not done.ok:
+        return Reply(failure=failure_of(done), exit_status=done.exit_status)
+    if not done.stdout.startswith(_MARKER):
+        return Reply(content=older_members.reply_in(request, done.stdout))
+    try:
+        content = json.loads(done.stdout.removeprefix(_MARKER))
+    except ValueError:
+        return Reply(failure="its supervisor did not reply")
+    return Reply(content=content, failure=content.get("error", ""))
+
+
 def query(session: Session | Host, service: str, *, with_tables: bool = False) -> Answer:
     """Query the member on this server. Raises SshError."""
-    script = ("with_tables=yes\n" if with_tables else "") + QUERY.read_text()
-    done = in_member(session, service, script, seconds=QUERY_SECONDS)
-    if not done.ok:
-        status = done.exit_status
-        return Answer(
-            failure=failure_of(done), is_running=status != NOT_RUNNING, timed_out=status in _TIMED_OUT
-        )
-    return parse_answer(done.stdout)
+    reply = ask(session, service, "status", seconds=QUERY_SECONDS, with_tables=with_tables)
+    if reply.failure:
+        status = reply.exit_status
+        return Answer(failure=reply.failure, is_running=status != NOT_RUNNING, timed_out=status in _TIMED_OUT)
+    return answer_in(reply.content)
 
 
 def query_all(members: Sequence[Member]) -> list[Answer]:
@@ -144,23 +172,15 @@ def query_all(members: Sequence[Member]) -> list[Answer]:
         return list(pool.map(ask_member, members))
 
 
-def parse_answer(text: str) -> Answer:
-    """Parse the output of query_member.sh."""
-    notes: dict[str, str] = {}
-    facts: dict[str, str] = {}
-    tables: list[str] = []
-    findings: list[str] = []
-    for line in filter(None, text.split("\n")):
-        key, _, value = line.partition("=")
-        if line.startswith("answer "):
-            notes = dict(word.partition("=")[::2] for word in line.split() if "=" in word)
-        elif key == "finding":
-            findings.append(value)
-        elif key == "table":
-            tables.append(value)
-        else:
-            facts[key] = value
-    return Answer(notes=notes, facts=facts, tables=tuple(tables), findings=parse_findings(findings))
+def answer_in(reply: Mapping[str, Any]) -> Answer:
+    """Return the reply to the request `status`."""
+    return Answer(
+        notes=reply["answer"],
+        facts=reply["facts"],
+        tables=tuple(map(tuple, reply.get("tables", ()))),
+        ddl=reply.get("ddl") and tuple(reply["ddl"]),
+        findings=findings_in(reply),
+    )
 
 
 def is_writer(answer: Answer) -> bool:

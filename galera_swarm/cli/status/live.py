@@ -24,7 +24,7 @@ from galera_swarm.cli.status import checks
 from galera_swarm.cli.status.addresses import Probe, planned_probes, run_probes
 from galera_swarm.cli.status.certificates import ShownNow, ask_certificates, tls_endpoints
 from galera_swarm.cli.status.costs import CostsNow
-from galera_swarm.cli.status.schema_change import SchemaChange, read_schema_change
+from galera_swarm.cli.status.schema_change import SchemaChange
 from galera_swarm.cli.status.services import VIEWS
 from galera_swarm.cli.status.tables import TablesNow, tables_now
 from galera_swarm.cli.status.view import View
@@ -264,7 +264,8 @@ def _ask_member(
         reason=None if answer.state == "Synced" else reason,
         incident=answer.report("incident"),
         findings=answer.findings,
-        schema_change=read_schema_change(member, facts.get("ddl", "")),
+        schema_change=answer.ddl
+        and SchemaChange(member=member, seconds=answer.ddl[0], statement=answer.ddl[1]),
         is_read_only="read_only" in facts,
         inventory=take_inventory(session, service, declared.users)
         if declared and has_inventory(answer)

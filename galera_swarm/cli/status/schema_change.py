@@ -19,11 +19,3 @@ class SchemaChange:
             f"  {printable(self.statement)}\n"
             "  Let it finish: every member runs it. Ways that do not block: docs/how-to/schema-changes.md"
         )
-
-
-def read_schema_change(member: str, line: str) -> SchemaChange | None:
-    """Parse a member's line with the seconds, a tab and the statement; None if there is none."""
-    seconds, _, statement = line.partition("\t")
-    return (
-        SchemaChange(member=member, seconds=int(seconds), statement=statement) if seconds.isdigit() else None
-    )

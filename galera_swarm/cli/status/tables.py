@@ -7,6 +7,8 @@ The kinds are `engine` (not InnoDB), `key` (no primary key) and `late` (the memb
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
+from galera_swarm.services.agent_common.masking import printable
+
 #: For each kind, the query that lists every such table. A member reports only the first few.
 LIST_ALL = {
     "engine": "SELECT table_schema, table_name, engine FROM information_schema.tables"
@@ -29,14 +31,13 @@ class TablesNow:
     first: tuple[str, ...]
 
 
-def tables_now(lines: Iterable[str]) -> tuple[TablesNow, ...]:
-    """Parse the output of services/galera/supervision/tables: KIND COUNT TABLE ENGINE, separated by tabs."""
+def tables_now(rows: Iterable[tuple[str, int, str, str]]) -> tuple[TablesNow, ...]:
+    """Group a member's rows of kind, count, table and engine."""
     found: dict[str, TablesNow] = {}
-    for line in lines:
-        kind, count, table, engine = line.split("\t")
+    for kind, count, table, engine in rows:
         before = found[kind].first if kind in found else ()
-        name = table if engine == "-" else f"{table} ({engine})"
-        found[kind] = TablesNow(kind=kind, count=int(count), first=(*before, name))
+        name = printable(table if engine == "-" else f"{table} ({engine})")
+        found[kind] = TablesNow(kind=kind, count=count, first=(*before, name))
     return tuple(found.values())
 
 

@@ -1,6 +1,5 @@
-"""The resident process beside a member's server: routing, the writer role, events, the memory guard and more.
+"""The one resident process of a member. It starts the server in the stock image, and supervises it.
 
-Begin with `__main__.py`. The decisions are pure functions in `health.py`, `rules.py` and `*_rules.py`.
-The member's other work is in the scripts of services/galera, with which it shares the files that
-`run_files.py` lists.
+Begin with `__main__.py`, and then `lifecycle/loop.py`. The threads share `state.py`. The decisions are pure
+functions, in `election/`, `health.py`, `rules.py` and `*rules.py`.
 """

@@ -1,152 +1,96 @@
-"""Starts the supervisor. services/galera/supervision/supervisor.sh passes the paths, and restarts it.
+"""Starts the supervisor. services/galera/entrypoint runs this, and kills the member if it dies or hangs.
 
 The main thread answers the health port and asks the other members. Whatever can block has its own thread.
 """
 
 import asyncio
 import os
-import pwd
-import re
 import signal
-import sys
-import time
+import threading
+import traceback
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from functools import partial
-from pathlib import Path
-from typing import Any
+from typing import Any, NoReturn
 
-from galera_swarm.services.supervisor import health_port, slow_log, sql
-from galera_swarm.services.supervisor.balancers import Balancers
-from galera_swarm.services.supervisor.drain import Drains
-from galera_swarm.services.supervisor.events import Events
-from galera_swarm.services.supervisor.fallback import Fallback
-from galera_swarm.services.supervisor.log import ErrorLog
-from galera_swarm.services.supervisor.memory_guard import GuardSession, MemoryGuard
-from galera_swarm.services.supervisor.memory_readings import MemoryReadings
-from galera_swarm.services.supervisor.metrics import metrics
-from galera_swarm.services.supervisor.priority import set_user_keeping_nice
-from galera_swarm.services.supervisor.register import Register
-from galera_swarm.services.supervisor.repair import Repair
+from galera_swarm.services.supervisor import health_port
+from galera_swarm.services.supervisor.log import ErrorLog, say
 from galera_swarm.services.supervisor.role import SOON, WriterRole
-from galera_swarm.services.supervisor.routes import Routes
-from galera_swarm.services.supervisor.rules import Policy, Question
-from galera_swarm.services.supervisor.run_files import RunFiles, first_line
-from galera_swarm.services.supervisor.server import Server
-from galera_swarm.services.supervisor.standby import Standby
-from galera_swarm.services.supervisor.tasks import repeat
-from galera_swarm.services.supervisor.trust import ProxyTrust
-from galera_swarm.services.supervisor.watch import watch_server
-from galera_swarm.services.supervisor.work import WorkReport
-from galera_swarm.services.supervisor.work_rules import SAMPLE_SECONDS
+from galera_swarm.services.supervisor.rules import Question
+from galera_swarm.services.supervisor.settings import Paths, SettingsError, read_settings, require_member
+from galera_swarm.services.supervisor.state import State
+from galera_swarm.services.supervisor.wiring import container, life, routing, watch
+from galera_swarm.services.supervisor.wiring.parts import Parts
 
 #: If the writer role takes no turn for this long, the kernel ends the process.
 _HUNG_SECONDS = 120
-_SETS_SYNC_WAIT = re.compile(rb"^[^#;\n]*wsrep.(sync.wait|causal.reads)", re.IGNORECASE | re.MULTILINE)
+#: The entrypoint reads this descriptor: an empty line as a heartbeat, and at the end the exit status.
+_TO_ENTRYPOINT, _HEARTBEAT_SECONDS = 3, 5
 
 
-async def supervise(
-    program_dir: Path,
-    run_dir: Path,
-    data_dir: Path,
-    secrets_dir: Path,
-    user_options: Path,
-    socket: Path,
-    transfer_dir: Path,
-) -> None:
-    environment = os.environ
-    files = RunFiles(environment["GALERA_MEMBER"], run_dir, data_dir)
-    logins = sql.logins(*(first_line(secrets_dir / f"galera_{of}_password") for of in ("root", "monitor")))
-    options = user_options.read_bytes() if user_options.exists() else b""
-    _become_mysql()
+def _leave(status: int) -> NoReturn:
+    os.write(_TO_ENTRYPOINT, b"%d\n" % status)
+    os._exit(status)
 
-    policy = Policy(
-        is_enforced=environment.get("GALERA_WRITERS") == "one",
-        silence_seconds=3 + int(environment.get("GALERA_EXTRA_SILENCE_SECONDS", "0")),
-    )
-    balancers, closers = Balancers(files.read("exchange_token"), time.monotonic), ThreadPoolExecutor(8)
-    connect = partial(sql.Session, str(socket), logins)
-    server = Server(
-        connect(seconds=5),
-        files.running_server,
-        lambda condition: closers.submit(drains.close, condition),
-        keeps_sync_wait=bool(_SETS_SYNC_WAIT.search(options)),
-    )
-    role = WriterRole(policy, files, server, balancers, time.monotonic)
-    drains: Drains = Drains(files=files, role=role, balancers=balancers, connect=partial(connect, seconds=18))
-    routes = Routes(
-        files=files,
-        role=role,
-        balancers=balancers,
-        metrics=partial(metrics, files, program_dir),
-        close_balancer=lambda address: closers.submit(drains.close_balancer, address),
-        make_read_only=Fallback(connect(seconds=3)).make_read_only,
-    )
 
-    watch_server(files, str(socket), logins, transfer_dir, has_single_writer=policy.is_enforced)
-    repeat("drain clients", drains.follow_stop_request, 0.2)
-    repeat("drain clients for a backup", drains.follow_backup_request, 1)
-    repeat("trust the load balancers", ProxyTrust(files, balancers, partial(connect, seconds=4)).update, 0.25)
-    if policy.is_enforced:
-        repeat("follow a repair", Repair(files, connect(seconds=5), drains.close_readers).follow_orders, 1)
-    guard = GuardSession(sql.Session(str(socket), logins[-1:], seconds=10), connect(seconds=10))
-    repeat("guard the memory", MemoryGuard(files, guard, MemoryReadings(), time.monotonic).watch, 0.2)
-    repeat("report progress", WorkReport(files, transfer_dir).sample, SAMPLE_SECONDS)
-    register = Register(sql.Session(str(socket), logins[:-1], seconds=20))
-    events = Events(files, register, time.monotonic, has_single_writer=policy.is_enforced)
-    repeat("coordinate the events", events.turn, 1)
-    _follow_standby(files, role, socket, logins, options)
-    _rotate_slow_log(files, connect(seconds=4))
-    headers = {"Member": files.name, "Segment": environment.get("GALERA_SEGMENT", "")}
+def _in_thread(task: Callable[[], int | None], parts: Parts) -> None:
+    """A status ends the container. After an unexpected error nothing is known, so the member restarts."""
+
+    def run() -> None:
+        try:
+            if (status := task()) is not None:
+                parts.discovery.end()
+                _leave(status)
+        except BaseException:  # noqa: BLE001
+            traceback.print_exc()
+            os._exit(1)
+
+    threading.Thread(target=run, daemon=True).start()
+
+
+async def supervise(parts: Parts) -> None:
+    loop, state, is_asked_to_stop = asyncio.get_running_loop(), parts.state, threading.Event()
+    # Swarm repeats the signal when a stopping task is updated (swarmkit, agent/task.go), so a second one must
+    # not speed up the stop.
+    loop.add_signal_handler(signal.SIGTERM, is_asked_to_stop.set)
+    router = routing.start(parts)
+    member = life.start(parts, drain=router.drains.drain_for_stop, stop=is_asked_to_stop.set)
+    routing.follow_orders(parts, router, resync=member.operator.repair)
+    watch.start(parts, restart=member.process.restart)
+
+    def await_stop() -> int | None:
+        is_asked_to_stop.wait()
+        return None if member.process.stop_for_good() else 0
+
+    def live() -> int:
+        parts.discovery.start()
+        return member.lifecycle.run()
+
+    headers = {"Member": state.name, "Segment": parts.settings.segment}
     async with await health_port.listen(
-        routes.answer, {name: text for name, text in headers.items() if text}
+        router.routes.answer, {name: text for name, text in headers.items() if text}
     ):
-        await _keep_role(role, files)
+        _beat(loop)
+        _in_thread(await_stop, parts)
+        _in_thread(live, parts)
+        await _keep_role(router.role, state)
 
 
-def _follow_standby(
-    files: RunFiles, role: WriterRole, socket: Path, logins: list[sql.Login], options: bytes
-) -> None:
-    """Without a binary log, a cluster is neither a replica nor a source, but it may have been one."""
-    root, mysql = sql.Session(str(socket), logins[:1], 30), sql.Session(str(socket), logins[-1:], 5)
-    standby = Standby(files, role, time.monotonic, root=root, mysql=mysql)
-    repeat("follow the cluster's read-only state", standby.turn, 0.2 if b"wsrep_gtid_mode" in options else 2)
+def _beat(loop: asyncio.AbstractEventLoop) -> None:
+    os.write(_TO_ENTRYPOINT, b"\n")
+    loop.call_later(_HEARTBEAT_SECONDS, _beat, loop)
 
 
-def _rotate_slow_log(files: RunFiles, session: sql.Session) -> None:
-    """Only tests set these variables."""
-    environment = os.environ
-    log = slow_log.SlowLog(files, session, int(environment.get("slow_log_limit", slow_log.LIMIT_BYTES)))
-    repeat("rotate the slow log", log.turn, int(environment.get("slow_log_interval", slow_log.TURN_SECONDS)))
-
-
-def _become_mysql() -> None:
-    """Busy sessions must not delay the health answers. The server knows the account mysql by this user."""
-    with suppress(PermissionError):
-        os.setpriority(os.PRIO_PROCESS, 0, -10)
-    user = pwd.getpwnam("mysql")
-    os.setgroups([])
-    os.setgid(user.pw_gid)
-    set_user_keeping_nice(user.pw_uid)
-
-
-async def _keep_role(role: WriterRole, files: RunFiles) -> None:
-    """The scripts write to the FIFO `news` when the view or the phase changes, which clients may wait for."""
+async def _keep_role(role: WriterRole, state: State) -> None:
     loop, news, errors = asyncio.get_running_loop(), asyncio.Event(), ErrorLog("choose the writer")
-    fifo = os.open(files.run_dir / "news", os.O_RDWR | os.O_NONBLOCK)
-
-    def wake() -> None:
-        os.read(fifo, 64)
-        news.set()
-
-    loop.add_reader(fifo, wake)
+    state.wake_role = lambda: loop.call_soon_threadsafe(news.set)
     with ThreadPoolExecutor(1) as worker:
         while True:
             signal.alarm(_HUNG_SECONDS)
             news.clear()
             pause = SOON
             try:
-                member = files.observe()
+                member = state.observe()
                 questions = role.questions(member)
                 statuses = await _ask_all(questions, unless=news) if questions is not None else None
                 if not news.is_set():
@@ -169,5 +113,17 @@ async def _ask_all(questions: list[Question], unless: asyncio.Event) -> dict[Que
     return dict(zip(questions, asked.result(), strict=True)) if asked.done() else {}
 
 
+def main() -> None:
+    os.set_inheritable(_TO_ENTRYPOINT, False)
+    paths = Paths()
+    try:
+        require_member(settings := read_settings(os.environ), paths)
+        flavor = container.prepare(settings, paths)
+    except (SettingsError, OSError) as exc:
+        say(str(exc))
+        _leave(1)
+    asyncio.run(supervise(Parts(flavor)))
+
+
 if __name__ == "__main__":
-    asyncio.run(supervise(*map(Path, sys.argv[1:])))
+    main()

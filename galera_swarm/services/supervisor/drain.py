@@ -4,10 +4,11 @@ Each step has a timeout, so that the member always goes on.
 """
 
 import asyncio
+import threading
 import time
 from collections.abc import Callable
 from contextlib import closing, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from galera_swarm.services.agent_common.login import AGENT_USER
 from galera_swarm.services.agent_common.waiting import wait_for
@@ -16,12 +17,12 @@ from galera_swarm.services.supervisor.balancers import Balancers
 from galera_swarm.services.supervisor.events import hand_over_events
 from galera_swarm.services.supervisor.health import ANY, READER, WRITER
 from galera_swarm.services.supervisor.health_port import ask
-from galera_swarm.services.supervisor.log import say
+from galera_swarm.services.supervisor.log import ErrorLog, say
 from galera_swarm.services.supervisor.member import Drain
 from galera_swarm.services.supervisor.role import WriterRole
-from galera_swarm.services.supervisor.run_files import STOP_REQUEST, RunFiles, first_line
 from galera_swarm.services.supervisor.sessions import CLIENTS, close_between_transactions
 from galera_swarm.services.supervisor.sql import Session, SqlError
+from galera_swarm.services.supervisor.state import State
 
 #: A backup agent that has not repeated its request for this long counts as dead.
 _REQUEST_SECONDS = 60
@@ -33,10 +34,11 @@ _LATE_CHECK = "A load balancer has not repeated its health check"
 class Drains:
     """Each method blocks, and runs in a thread of its own. connect: returns a new session."""
 
-    files: RunFiles
+    state: State
     role: WriterRole
     balancers: Balancers
     connect: Callable[[], Session]
+    _stopping: threading.Lock = field(default_factory=threading.Lock)
 
     def close(self, condition: str) -> None:
         if self.role.is_taking_over:  # Otherwise its readers would reconnect to it.
@@ -52,19 +54,20 @@ class Drains:
         if hosts := self.balancers.host_patterns(only=address):
             self.close(f"{sessions.from_hosts(hosts)} AND id < CONNECTION_ID()")
 
-    def follow_stop_request(self) -> None:
-        if self.files.has(STOP_REQUEST):
+    def drain_for_stop(self) -> None:
+        """Move the events and the clients to other members. No failure may prevent the stop."""
+        with self._stopping:
             try:
-                hand_over_events(self.files)
+                hand_over_events(self.state)
                 if self.balancers.seek_writer():
                     self._drain_for_stop()
-            finally:
-                self.files.flag(STOP_REQUEST, is_set=False)
+            except Exception as exc:  # noqa: BLE001
+                ErrorLog("drain clients").failed(exc)
 
     def _drain_for_stop(self) -> None:
         """Pause the reader port first, and then the writer port, which starts the handover."""
         say("Draining client connections")
-        self.files.set_drain(Drain.READERS)
+        self.state.drain = Drain.READERS
         begun = time.monotonic()
         with closing(self.connect()) as session:
             with suppress(SqlError):  # A login can take seconds, which clients should not wait for.
@@ -72,7 +75,7 @@ class Drains:
             wait_for(lambda: self.balancers.have_checked_since(begun), 3)
             if self.role.is_writer:  # New clients wait during a handover, so long transactions go first.
                 wait_for(lambda: not _has_long_transaction(session), 15)
-            self.files.set_drain(Drain.ALL)
+            self.state.drain = Drain.ALL
             if not wait_for(lambda: self.balancers.are_paused(WRITER), 3, every=0.05):
                 say(_LATE_CHECK)
             close_between_transactions(session, CLIENTS, is_urgent=self.role.has_reserved)
@@ -81,27 +84,27 @@ class Drains:
 
     def follow_backup_request(self) -> None:
         """While the agent needs the member, it keeps writing the time to `wish`. The answer is `aside`."""
-        directory, member = self.files.keep_dir / "backup", self.files.observe()
-        requested = first_line(directory / "wish")
+        directory, member = self.state.volume.keep / "backup", self.state.observe()
+        requested = self.state.volume.read("backup/wish")
         is_drained = (directory / "aside").exists()
         if member.phase == "primary" and requested and time.time() - int(requested) < _REQUEST_SECONDS:
             if not is_drained:
                 self._drain_for_backup()
                 (directory / "aside").touch()
         elif is_drained:
-            if member.drain is Drain.READERS and not self.files.has(STOP_REQUEST):
-                self.files.set_drain(Drain.NONE)
+            if member.drain is Drain.READERS and not self._stopping.locked():
+                self.state.drain = Drain.NONE
                 say("Accepting client connections again")
             (directory / "aside").unlink(missing_ok=True)
 
     def _drain_for_backup(self) -> None:
         """A backup pauses and loads the member. It still becomes the writer if no other member is left."""
-        member = self.files.observe()
+        member = self.state.observe()
         if self.role.is_writer or member.drain or not self.balancers.seek_writer():
             return
         if any(asyncio.run(ask((address, ANY))) == 200 for address in member.view.others):
             say("Draining client connections before a backup")
-            self.files.set_drain(Drain.READERS)
+            self.state.drain = Drain.READERS
             self.close_readers()
 
     def close_readers(self) -> None:

@@ -1,8 +1,4 @@
-"""Runs the cluster's scheduled events on this member, or leaves them to another, as `event_rules.py` decides.
-
-What was done to the scheduler is noted in files, so that a new supervisor goes on where the last one died.
-The launcher resets them before each server starts (`scheduler_option` in supervision/supervisor.sh).
-"""
+"""Runs the cluster's scheduled events on this member, or leaves them to another, as `event_rules.py` says."""
 
 import time
 from collections.abc import Callable, Iterator
@@ -13,19 +9,11 @@ from galera_swarm.services.supervisor import event_rules as rules
 from galera_swarm.services.supervisor.event_rules import NOBODY, Duty, Own, Reading, Role, Scheduler, Step
 from galera_swarm.services.supervisor.log import say
 from galera_swarm.services.supervisor.register import Register
-from galera_swarm.services.supervisor.run_files import (
-    LEAVES_EVENTS,
-    RUNS_EVENTS,
-    SWITCHES_EVENTS,
-    WRITER,
-    RunFiles,
-    first_line,
-)
 from galera_swarm.services.supervisor.sql import SqlError, is_refusal
+from galera_swarm.services.supervisor.state import State
 
-#: The configured event_scheduler, in memory and for the next start in the volume. The flag is the launcher's,
-#: and stays until that value has been considered.
-_SETTING, _NEW_SETTING = "scheduler", "scheduler-new"
+#: This file in the volume has the configured event_scheduler, for the next start.
+_SETTING = "scheduler"
 #: The seconds until the next turn: while the member is not Primary, as a rule, and while it has no events.
 _SOON, _USUAL, _RARELY = 0.25, 0.5, 5.0
 _DENIED, _NO_QUORUM, _CONFLICT = 1045, 1047, 1213
@@ -35,16 +23,16 @@ class Events:
     """Has its own thread, since it reads the volume and waits for commits."""
 
     def __init__(
-        self, files: RunFiles, register: Register, clock: Callable[[], float], *, has_single_writer: bool
+        self, state: State, register: Register, clock: Callable[[], float], *, has_single_writer: bool
     ) -> None:
-        self._files, self._register, self._clock = files, register, clock
+        self._state, self._register, self._clock = state, register, clock
         self._has_single_writer = has_single_writer
         self._vacant_since: float | None = None
         self._last_error = ""
 
     def turn(self) -> float:
         """Act once, and return the seconds until the next turn."""
-        phase, pause = self._files.observe().phase, _SOON
+        phase, pause = self._state.observe().phase, _SOON
         with self._logging_errors():
             if phase == "primary":
                 pause = _RARELY
@@ -56,47 +44,47 @@ class Events:
         return pause
 
     def _coordinate(self) -> float:
-        files = self._files
-        if not (files.data_dir / "mysql/galera_swarm_events.ibd").exists():
+        state = self._state
+        if not (state.volume.data / "mysql/galera_swarm_events.ibd").exists():
             return self._create_register()
         with self._logging_errors():  # A member that cannot write must still learn that it has to stop.
-            self._register.record(starts=files.has(RUNS_EVENTS))
+            self._register.record(starts=state.runs_events)
         reading = self._register.read()
         if reading is None:
             return self._create_register()
         # A standby stops its scheduler itself (standby.py), so its table is looked for afterwards.
         own = Own(
             last_set=self._last_set(),
-            is_standby=files.read_only_table() is not None,
+            is_standby=state.volume.read_only_table() is not None,
             has_new_setting=self._has_new_setting(),
-            is_leaving=files.has(LEAVES_EVENTS),
+            is_leaving=state.leaves_events,
         )
         role = self._role(reading)
         for step in rules.choose_steps(own, reading, role, self._vacant_seconds(role, reading)):
             self._take(step, reading)
-        if files.has(RUNS_EVENTS):
+        if state.runs_events:
             return rules.runner_pause(time.time())
         return _RARELY if reading.scheduler is Scheduler.DISABLED else _USUAL
 
     def _create_register(self) -> float:
         """It is created only once events are enabled. An older setting would undo the manual switch."""
         self._forget_setting()
-        if Scheduler.ON in (self._files.read(_SETTING), self._register.scheduler()):
+        if Scheduler.ON in (self._state.scheduler, self._register.scheduler()):
             self._register.create()
             return _SOON
         self._halt()
         return _RARELY
 
     def _last_set(self) -> Scheduler | None:
-        if self._files.has(SWITCHES_EVENTS):
+        if self._state.switches_events:
             return None
-        return Scheduler.ON if self._files.has(RUNS_EVENTS) else Scheduler.OFF
+        return Scheduler.ON if self._state.runs_events else Scheduler.OFF
 
     def _role(self, reading: Reading) -> Role:
-        files = self._files
+        state = self._state
         if self._has_single_writer:
-            return rules.role_by_writer(files.name, reading, is_writer=files.has(WRITER))
-        return rules.role_by_age(files.name, reading, files.member_names())
+            return rules.role_by_writer(state.name, reading, is_writer=state.is_writer)
+        return rules.role_by_age(state.name, reading, state.member_names())
 
     def _vacant_seconds(self, role: Role, reading: Reading) -> float:
         now = self._clock()
@@ -105,7 +93,7 @@ class Events:
         return now - since
 
     def _take(self, step: Step, reading: Reading) -> None:
-        register, name = self._register, self._files.name
+        register, name = self._register, self._state.name
         match step:
             case Step.START:
                 self._start()
@@ -115,7 +103,7 @@ class Events:
             case Step.GIVE:
                 self._hand_over(runner=reading.wanted, wanted=NOBODY)
             case Step.RELEASE:
-                others = (member for member in self._files.member_names() if member != name)
+                others = (member for member in self._state.member_names() if member != name)
                 self._hand_over(runner=NOBODY, wanted=next(others, NOBODY))
             case Step.WANT:
                 register.want(name)
@@ -125,7 +113,7 @@ class Events:
             case Step.APPLY_STATUSES:
                 self._log(*register.apply_statuses())
             case Step.SWITCH_AS_CONFIGURED:
-                register.switch(is_on=self._files.read(_SETTING) == Scheduler.ON)
+                register.switch(is_on=self._state.scheduler == Scheduler.ON)
                 self._forget_setting()
             case Step.SWITCH_AS_SET:
                 register.switch(is_on=reading.scheduler is Scheduler.ON)
@@ -137,20 +125,20 @@ class Events:
     # ---- this member's scheduler ----
 
     def _start(self) -> None:
-        self._files.flag(SWITCHES_EVENTS, is_set=True)
-        self._files.flag(RUNS_EVENTS, is_set=True)
+        self._state.switches_events = True
+        self._state.runs_events = True
         self._log(*self._register.start_scheduler())
-        self._files.flag(SWITCHES_EVENTS, is_set=False)
+        self._state.switches_events = False
         say("This member now runs the cluster's events")
 
     @contextmanager
     def _stopping(self) -> Iterator[None]:
         """Stop the scheduler. The writer's handover and a stop wait until the block has ended too."""
-        self._files.flag(SWITCHES_EVENTS, is_set=True)
+        self._state.switches_events = True
         self._register.stop_scheduler()
         yield
-        self._files.flag(RUNS_EVENTS, is_set=False)
-        self._files.flag(SWITCHES_EVENTS, is_set=False)
+        self._state.runs_events = False
+        self._state.switches_events = False
 
     def _halt(self) -> None:
         """Stop the scheduler where its last starts cannot be recorded."""
@@ -162,29 +150,27 @@ class Events:
         with self._stopping():
             self._register.record(starts=True)
             self._register.want(wanted)
-            self._register.replace_runner(self._files.name, runner)
+            self._register.replace_runner(self._state.name, runner)
         say("Handed the cluster's events over to another member")
 
     # ---- the configured value ----
 
     def _has_new_setting(self) -> bool:
-        files = self._files
-        if not files.has(_NEW_SETTING):
+        state = self._state
+        if not state.is_scheduler_new:
             return False
-        previous, is_bootstrap = first_line(files.keep_dir / _SETTING), files.read("phase") == "bootstrapping"
-        if rules.applies_setting(files.read(_SETTING), previous, is_bootstrap=is_bootstrap):
+        previous, is_bootstrap = state.volume.read(_SETTING), state.activity == "bootstrapping"
+        if rules.applies_setting(state.scheduler, previous, is_bootstrap=is_bootstrap):
             return True
         self._forget_setting()
         return False
 
     def _forget_setting(self) -> None:
         """Keep the value for the next start's comparison, unless the volume is full."""
-        if self._files.has(_NEW_SETTING):
+        if self._state.is_scheduler_new:
             with suppress(OSError):
-                draft = self._files.keep_dir / f"{_SETTING}.new"
-                draft.write_text(f"{self._files.read(_SETTING)}\n", "ascii")
-                draft.replace(draft.with_name(_SETTING))
-            self._files.flag(_NEW_SETTING, is_set=False)
+                self._state.volume.write(_SETTING, self._state.scheduler)
+            self._state.is_scheduler_new = False
 
     # ---- the log ----
 
@@ -207,8 +193,8 @@ class Events:
             say(f"Event coordination failed: {text}")
 
 
-def hand_over_events(files: RunFiles) -> None:
+def hand_over_events(state: State) -> None:
     """Call this before the server stops, so that the next runner continues at once."""
-    files.flag(LEAVES_EVENTS, is_set=True)
-    if not wait_for(lambda: not files.has(RUNS_EVENTS), 5, every=0.05):
+    state.leaves_events = True
+    if not wait_for(lambda: not state.runs_events, 5, every=0.05):
         say("Could not hand the cluster's events over to another member")

@@ -40,13 +40,13 @@ class Kernel:
     def server_listens(self) -> bool:
         return bool(_LISTENS.search(read(f"{self.proc}/net/tcp")))
 
-    def ticks(self, pid: str) -> int:
+    def ticks(self, pid: int) -> int:
         """Return the CPU time of a process, in hundredths of a second."""
-        return sum(map(int, stat_fields(f"{self.proc}/{pid or '-'}")[11:13]))
+        return sum(map(int, stat_fields(f"{self.proc}/{pid}")[11:13]))
 
-    def threads(self, pid: str, ids: Iterable[int] = ()) -> dict[int, Thread]:
+    def threads(self, pid: int, ids: Iterable[int] = ()) -> dict[int, Thread]:
         """Return those threads of a process that exist, or all."""
-        tasks, found = f"{self.proc}/{pid or '-'}/task", {}
+        tasks, found = f"{self.proc}/{pid}/task", {}
         for thread in ids or (int(task.name) for task in Path(tasks).glob("*")):
             if fields := stat_fields(f"{tasks}/{thread}"):
                 scheduled = [int(number) for number in read(f"{tasks}/{thread}/schedstat").split()]

@@ -6,8 +6,14 @@ from contextlib import suppress
 
 def say(text: str) -> None:
     """Log one line. A single write keeps it whole among the lines of the member's other processes."""
+    show(f"galera-swarm: {text}\n".encode())
+
+
+def show(output: bytes) -> None:
+    """Log what another program has printed."""
     with suppress(OSError):
-        os.write(1, f"galera-swarm: {text}\n".encode())
+        while output:
+            output = output[os.write(1, output) :]
 
 
 class ErrorLog:

@@ -5,13 +5,42 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
+from typing import Literal
 
+UUID = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+NULL_UUID = "00000000-0000-0000-0000-000000000000"
 #: UUID/NAME/ADDRESS:PORT. The UUID is of version 1, and begins with the time of joining, low field first.
-_VIEW_ENTRY = re.compile(r"([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})/([^/]*)/([^:]*)")
+_VIEW_ENTRY = re.compile(f"({UUID})/([^/]*)/([^:]*)")
 NO_ANSWER = "no answer over SQL"
 
-#: Another member's state, by the keys of `own_answer` in services/galera/peers/exchange.sh.
+#: A member's state, as it reports it to its peers (data/own_answer.py).
 Answer = Mapping[str, str]
+#: `failed`: it cannot recover its position. `parked`: it runs no server, and takes part in elections.
+#: `birth`: it creates the cluster. `nonprimary`: its server has been in a Primary component, and no longer is.
+Phase = Literal[
+    "recovering", "failed", "parked", "birth", "joining", "bootstrapping", "primary", "nonprimary", "stopping"
+]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Notified:
+    """What the server has last reported. status: such as `synced`. uuid: the cluster's."""
+
+    status: str = ""
+    is_primary: bool | None = None
+    uuid: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.status} {'yes' if self.is_primary else 'no'} {self.uuid}"
+
+
+class Mark(StrEnum):
+    """How far a member has come in refusing writes for a standby."""
+
+    NEW = "new"  # A new writer has seen the table first.
+    SWITCHING = "switching"
+    STARTED = "starting"  # The server has started read-only.
+    CLOSED = "on"
 
 
 class Health(StrEnum):
@@ -99,7 +128,7 @@ class Member:
     is_different: DDL has left it different from the member that answered the client.
     """
 
-    phase: str = "primary"
+    phase: Phase = "primary"
     has_quorum: bool = True
     has_lost_quorum: bool = False
     view: View = View()
@@ -112,14 +141,14 @@ class Member:
     is_different: bool = False
 
 
-def refine_phase(phase: str, status: str, *, was_primary: bool) -> str:
-    """Return the entrypoint's phase, refined by the server's last notification: STATE IS_PRIMARY UUID."""
-    if phase in ("joining", "bootstrapping"):
-        if status.startswith(("synced yes ", "donor yes ")):
+def refine_phase(activity: Phase, notified: Notified, *, was_primary: bool) -> Phase:
+    """Return the phase that peers see: what the member does, refined by its server's last notification."""
+    if activity in ("joining", "bootstrapping"):
+        if notified.is_primary and notified.status in ("synced", "donor"):
             return "primary"
-        if " no " in status and was_primary:
+        if notified.is_primary is False and was_primary:
             return "nonprimary"
-    return phase
+    return activity
 
 
 @functools.lru_cache(maxsize=1)

@@ -15,21 +15,20 @@ from contextlib import suppress
 from dataclasses import replace
 
 from galera_swarm.services.supervisor import memory_rules as rules
-from galera_swarm.services.supervisor.log import ErrorLog, say
+from galera_swarm.services.supervisor.log import ErrorLog
 from galera_swarm.services.supervisor.memory_readings import MemoryReadings
 from galera_swarm.services.supervisor.memory_rules import MIB, STEP, Baseline, Census, Faults, Holder, Memory
 from galera_swarm.services.supervisor.priority import set_nice
-from galera_swarm.services.supervisor.run_files import RunFiles
+from galera_swarm.services.supervisor.reports import Reports
 from galera_swarm.services.supervisor.sessions import Flavor, flavor_of
 from galera_swarm.services.supervisor.sql import Session, SqlError, is_refusal
+from galera_swarm.services.supervisor.state import State
 
 #: With more to spare, there is time to log in when that is needed.
 _NEAR = 2048 * MIB
 #: At the priority of 60 busy sessions, the guard would get a sixtieth of the CPU, and they would use up the
 #: reserve first.
 _NICE = -20
-#: This file is not empty while the reserve is in use.
-_SHORT = "memory_short"
 
 
 class GuardSession:
@@ -84,9 +83,9 @@ class MemoryGuard:
     """Has its own thread, since its statements may block."""
 
     def __init__(
-        self, files: RunFiles, session: GuardSession, kernel: MemoryReadings, clock: Callable[[], float]
+        self, state: State, session: GuardSession, kernel: MemoryReadings, clock: Callable[[], float]
     ):
-        self._files, self._session, self._kernel, self._clock = files, session, kernel, clock
+        self._state, self._session, self._kernel, self._clock = state, session, kernel, clock
         self._errors = ErrorLog("watch the sessions' memory")
         self._is_short: bool | None = None
         self._begin("")
@@ -107,13 +106,13 @@ class MemoryGuard:
 
     def turn(self) -> float:
         """Take one sample and act on it. Return the seconds until the next."""
-        if (run := self._files.running_server()) != self._run:
+        if (run := self._state.running_server()) != self._run:
             self._begin(run)
-        pid = run.rpartition("/")[2]
+        pid = self._state.server_pid
         memory = self._kernel.memory(pid) if run else None
-        if not memory:  # The flag stays, for `record_memory_kill` in resources.sh.
+        if not memory:  # The flag stays, since the server may have been killed for memory.
             return 1
-        if not self._files.has("was_primary"):
+        if not self._state.was_primary:
             self._flag(is_short=False)
             return 1
         threads = self._sample(pid, memory)
@@ -133,7 +132,7 @@ class MemoryGuard:
         """Return how long the memory would last at 2 GiB/s; less while the server grows."""
         return min(max(0.025, (spare - 2 * self._trend.rate) / (2048 * MIB)), 1)
 
-    def _sample(self, pid: str, memory: Memory) -> list[Holder]:
+    def _sample(self, pid: int, memory: Memory) -> list[Holder]:
         """Update the trend. Return each thread's growth since the baseline, with the buffer pool's."""
         before, growth = self._faults, {}
         if before and memory.size < before.size:
@@ -149,7 +148,7 @@ class MemoryGuard:
         keeps_growing = self._trend.keeps_growing
         return [Holder(size=size, keeps_growing=keeps_growing(id_)) for id_, size in shares.items() if size]
 
-    def _act(self, pid: str, memory: Memory, spare: int) -> None:
+    def _act(self, pid: int, memory: Memory, spare: int) -> None:
         """Sessions are examined again only once the spare memory has fallen further."""
         if spare < 0 and spare <= self._examined - STEP:
             self._examine(pid, memory)
@@ -175,7 +174,7 @@ class MemoryGuard:
             self._session.close()
         return census
 
-    def _renew(self, pid: str) -> None:
+    def _renew(self, pid: int) -> None:
         baseline, was_stale = self._baseline, self._is_stale
         self._renewed_at, self._is_stale = self._clock(), True
         if (census := self._census()) and (memory := self._kernel.memory(pid)):
@@ -184,7 +183,7 @@ class MemoryGuard:
             self._baseline = renew(faults, census) if renew else Baseline(faults, census)
             self._faults, self._peak, self._is_stale = faults, memory.size, False
 
-    def _examine(self, pid: str, memory: Memory) -> None:
+    def _examine(self, pid: int, memory: Memory) -> None:
         faults = self._kernel.faults(pid, memory.size)
         if not (census := self._census()):
             return
@@ -215,16 +214,16 @@ class MemoryGuard:
         ((account, size),) = held.most_common(1)
         name = "".join(character if character.isprintable() else "?" for character in account)
         text = (
-            f"{time.strftime('%F %T', time.gmtime())} UTC: Memory ran short. Ended"
+            "Memory ran short. Ended"
             f" {sum(holder.account == account for holder in ended)} session(s) of the account {name}"
             f" that had allocated about {size // MIB} MiB"
         )
         if len(held) > 1:
             text += f", and sessions of {len(held) - 1} other account(s)"
-        self._files.try_write("ended_for_memory", f"{int(time.time())} {name}")
-        self._files.try_write("incident", f"{text} [v1 memory-short]")
-        say(f"{text} [v1 memory-short]")
+        self._state.ended_for_memory = int(time.time()), name
+        Reports(self._state).record_incident("memory-short", text)
 
     def _flag(self, *, is_short: bool) -> None:
-        if is_short != self._is_short and self._files.try_write(_SHORT, "yes" * is_short):
-            self._is_short = is_short
+        """The server's priority service also reads it, and must know that it is kept up to date."""
+        if is_short != self._is_short:
+            self._state.is_memory_short = self._is_short = is_short

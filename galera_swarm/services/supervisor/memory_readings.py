@@ -22,7 +22,7 @@ class MemoryReadings:
     proc: str = "/proc"
     cgroup: str = "/sys/fs/cgroup"
 
-    def memory(self, pid: str) -> Memory | None:
+    def memory(self, pid: int) -> Memory | None:
         """Take the tighter of the machine's memory and the container's limit. None if the server is gone.
 
         The page cache counts as free. What the server has in swap counts as used. Otherwise the kernel could
@@ -49,7 +49,7 @@ class MemoryReadings:
         names = (b"hierarchical_memory_limit", b"total_rss", b"total_shmem")
         return _numbers(f"{self.cgroup}/memory/memory.stat", *names)
 
-    def faults(self, pid: str, size: int) -> Faults:
+    def faults(self, pid: int, size: int) -> Faults:
         found = {}
         with suppress(FileNotFoundError, ProcessLookupError):
             for thread in os.listdir(f"{self.proc}/{pid}/task"):

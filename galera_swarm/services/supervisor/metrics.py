@@ -1,34 +1,38 @@
 """The member's own metrics for Prometheus (docs/reference/alerts.md)."""
 
-import subprocess
 import time
-from pathlib import Path
+from collections.abc import Callable
 
-from galera_swarm.services.supervisor.run_files import RunFiles, first_line
+from galera_swarm.services.supervisor.data.kept import KeptData
+from galera_swarm.services.supervisor.findings import BlockingDdl
+from galera_swarm.services.supervisor.state import State
+from galera_swarm.services.supervisor.transfers.failures import read_failures
 
 #: An SST counts as working for this long after its last progress.
 _WORKING_SECONDS = 60
 
 
-def metrics(files: RunFiles, program_dir: Path) -> str:
+def metrics(state: State, blocking_ddl: Callable[[], BlockingDdl | None]) -> str:
     """Return them as text. An age, unlike a timestamp, needs no agreement between clocks."""
-    now, instance = int(time.time()), f'instance="{files.name}"'
-    failures = first_line(files.keep_dir / "sst-failures").partition(" ")[0] or 0
-    lines = [line for script in ("consistency", "ddl") for line in _printed_by(program_dir / script)]
-    lines.append(f"galera_swarm_sst_failures{{{instance}}} {failures}")
-    if (files.data_dir / "sst_in_progress").exists() and now - int(
-        files.read("worked") or 0
-    ) <= _WORKING_SECONDS:
-        lines.append(f"galera_swarm_sst_working{{{instance}}} 1")
-    ended, _, account = files.read("ended_for_memory").partition(" ")
-    if ended:
-        label = account.replace("\\", "\\\\").replace('"', '\\"')
-        lines.append(
-            f'galera_swarm_memory_short_age_seconds{{{instance},account="{label}"}} {now - int(ended)}'
+    now, volume = int(time.time()), state.volume
+
+    def line(name: str, value: int, **labels: str) -> str:
+        quoted = {key: text.replace("\\", "\\\\").replace('"', '\\"') for key, text in labels.items()}
+        pairs = "".join(f',{key}="{text or "-"}"' for key, text in quoted.items())
+        return f'galera_swarm_{name}{{instance="{state.name}"{pairs}}} {value}'
+
+    lines = [
+        line(
+            "voted_out_seconds", each.time, position=each.position, votes=each.votes, statement=each.statement
         )
-    return "\n".join([*lines, f"galera_swarm_clock_seconds{{{instance}}} {now}"])
-
-
-def _printed_by(script: Path) -> list[str]:
-    done = subprocess.run([script, "metrics"], capture_output=True, encoding="utf-8", timeout=20, check=False)
-    return [line for line in done.stdout.split("\n") if line]
+        for each in KeptData(volume).incidents()
+        if each.is_new
+    ]
+    if ddl := blocking_ddl():
+        lines.append(line("blocking_ddl_seconds", ddl.seconds, statement=ddl.statement))
+    lines.append(line("sst_failures", read_failures(volume)[0]))
+    if volume.has("../sst_in_progress") and now - state.worked <= _WORKING_SECONDS:
+        lines.append(line("sst_working", 1))
+    if ended := state.ended_for_memory:
+        lines.append(line("memory_short_age_seconds", now - ended[0], account=ended[1]))
+    return "\n".join([*lines, line("clock_seconds", now)])

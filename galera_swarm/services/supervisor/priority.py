@@ -1,28 +1,34 @@
-"""Lets the supervisor change priorities after it has given up root. That needs the container's CAP_SYS_NICE.
+"""Gives up root, and sets the priorities of threads."""
 
-Without it everything still works, but many busy sessions can outrun the memory guard.
-"""
-
+import ctypes
 import os
+import pwd
 import struct
 from contextlib import suppress
 
-_KEEP_CAPABILITIES, _VERSION_3, _SYS_NICE = 8, 0x20080522, 1 << 23
+_KEEP_CAPABILITIES, _VERSION_3 = 8, 0x20080522
+_DAC_OVERRIDE, _SYS_NICE = 1 << 1, 1 << 23
 
 
-def set_user_keeping_nice(uid: int) -> None:
-    """Keep only that capability. Threads that start later have it too, but no program that they run."""
-    try:
-        import ctypes
-    except ImportError:  # A Python may be built without it.
-        return os.setuid(uid)
-    libc = ctypes.CDLL(None)
+def become_mysql() -> None:
+    """Go on as the server's user, by which it also knows the account mysql. Call this before any thread.
+
+    Two capabilities stay with the supervisor, but with no program that it starts. CAP_DAC_OVERRIDE opens
+    the secrets, the certificates and whatever root has written to the volume. Without CAP_SYS_NICE everything
+    still works, but many busy sessions can outrun the memory guard.
+    """
+    user, libc = pwd.getpwnam("mysql"), ctypes.CDLL(None)
+    os.environ["HOME"] = user.pw_dir
     libc.prctl(_KEEP_CAPABILITIES, 1, 0, 0, 0)
-    os.setuid(uid)
-    for kept in (_SYS_NICE, 0):  # The sets are effective, permitted and inheritable, in two halves.
+    os.setgroups([])
+    os.setgid(user.pw_gid)
+    os.setuid(user.pw_uid)
+    # The sets are effective, permitted and inheritable, in two halves.
+    for kept in (_DAC_OVERRIDE | _SYS_NICE, _DAC_OVERRIDE):
         if libc.capset(struct.pack("Ii", _VERSION_3, 0), struct.pack("6I", kept, kept, 0, 0, 0, 0)) == 0:
-            return None
-    raise PermissionError  # Root's capabilities remain.
+            return
+    message = "the container lacks CAP_DAC_OVERRIDE"
+    raise PermissionError(message)
 
 
 def set_nice(thread: int, value: int) -> None:

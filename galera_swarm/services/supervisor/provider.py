@@ -10,10 +10,17 @@ _NUMBER = re.compile(r"(?:PT)?([0-9.]+)S?")
 
 
 class Provider:
-    """connect: returns a session of an administrator. Each call has its own, so any thread may call."""
+    """connect: returns a session of an administrator. Each call has its own, so any thread may call.
 
-    def __init__(self, connect: Callable[[], Session]) -> None:
-        self._connect = connect
+    options: those with which the server has started.
+    """
+
+    def __init__(self, connect: Callable[[], Session], options: str) -> None:
+        self._connect, self._options = connect, options
+
+    def at_start(self, name: str) -> str:
+        """The later option wins."""
+        return str(re.findall(rf"(?:^|;){re.escape(name)}=([^;]*)", self._options)[-1])
 
     def set(self, *options: tuple[str, str], then: Sequence[str] = ()) -> bool:
         """Set the options in this order, run the statements, and return whether all that succeeded.

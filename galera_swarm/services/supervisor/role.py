@@ -4,11 +4,11 @@ import threading
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
-from galera_swarm.services.supervisor import rules, run_files
-from galera_swarm.services.supervisor.balancers import RECENT_SECONDS, Balancers
+from galera_swarm.services.supervisor import rules
+from galera_swarm.services.supervisor.balancers import Balancers
 from galera_swarm.services.supervisor.health import WRITER
 from galera_swarm.services.supervisor.log import say
-from galera_swarm.services.supervisor.member import Drain, Member, View
+from galera_swarm.services.supervisor.member import Drain, Mark, Member, View
 from galera_swarm.services.supervisor.rules import (
     Answer,
     Handover,
@@ -18,8 +18,8 @@ from galera_swarm.services.supervisor.rules import (
     Stage,
     Step,
 )
-from galera_swarm.services.supervisor.run_files import RunFiles
 from galera_swarm.services.supervisor.server import Server
+from galera_swarm.services.supervisor.state import State
 
 #: The seconds until the next turn: when it has other questions, while clients may be waiting for a writer,
 #: when nothing changes, and when another member is next in line.
@@ -38,31 +38,20 @@ class WriterRole:
     def __init__(
         self,
         policy: Policy,
-        files: RunFiles,
+        state: State,
         server: Server,
         balancers: Balancers,
         clock: Callable[[], float],
     ) -> None:
-        self._policy, self._files, self._server = policy, files, server
+        self._policy, self._state, self._server = policy, state, server
         self._balancers, self._clock = balancers, clock
         self._answers: dict[Question, Answer] = {}
         self._view = View()
-        self._last_turn = self._read_only_due = self._unsought_after = clock()
+        self._last_turn = self._read_only_due = clock()
         self._handover: Handover | None = None
         self._opened = clock()
         self._turn = threading.Lock()
         self.stage = Stage.FOLLOWER
-        if files.has(run_files.RESERVED):
-            self._resume()
-
-    def _resume(self) -> None:
-        """Go on where a supervisor died, without a handover merely because no check has arrived yet."""
-        self._server.assume_writer()
-        self._unsought_after += RECENT_SECONDS
-        if self._files.has(run_files.WRITER):
-            self.stage = Stage.WRITER
-        else:
-            self.stage, self._handover = Stage.RESERVED, Handover(started=self._clock())
 
     @property
     def is_writer(self) -> bool:
@@ -81,7 +70,7 @@ class WriterRole:
     @property
     def cuts_readers(self) -> bool:
         """A session of the reader port could write here, unless the cluster is a standby."""
-        return self.is_writer and not self.is_taking_over and not self._files.has(run_files.READ_ONLY)
+        return self.is_writer and not self.is_taking_over and not self._state.is_standby
 
     @property
     def is_cut(self) -> bool:
@@ -90,9 +79,7 @@ class WriterRole:
 
     def _is_sought(self) -> bool:
         """Where every member accepts writes, only load balancers need a writer."""
-        return (
-            self._policy.is_enforced or self._balancers.seek_writer() or self._clock() < self._unsought_after
-        )
+        return self._policy.is_enforced or self._balancers.seek_writer()
 
     def questions(self, member: Member) -> list[Question] | None:
         """Return what to ask the other members, or None if nobody needs a writer."""
@@ -127,12 +114,12 @@ class WriterRole:
     def leave_standby(self) -> bool:
         """Open the member if it may take writes. A later writer opens itself, since the mark is gone."""
         with self._turn:
-            member = self._files.observe()
+            member = self._state.observe()
             if member.phase != "primary" or member.has_lost_quorum:  # The stage may be outdated.
                 return False
             if (self.is_writer or not self._policy.is_enforced) and not self._open():
                 return False
-            self._files.flag(run_files.READ_ONLY, is_set=False)
+            self._state.mark = None
             return True
 
     def _remember(self, view: View, statuses: Mapping[Question, int]) -> None:
@@ -161,10 +148,10 @@ class WriterRole:
         return SOON
 
     def _enter(self, stage: Stage) -> None:
-        """The files come first, since `notify` must know of a reservation before another member does."""
+        """The state comes first, since notifications must know of a reservation before another member does."""
         if stage is not self.stage:
-            self._files.flag(run_files.RESERVED, is_set=stage in (Stage.RESERVED, Stage.WRITER))
-            self._files.flag(run_files.WRITER, is_set=stage is Stage.WRITER)
+            self._state.has_reserved = stage in (Stage.RESERVED, Stage.WRITER)
+            self._state.is_writer = stage is Stage.WRITER
             self.stage = stage
 
     def _claim(self, member: Member) -> None:
@@ -174,13 +161,13 @@ class WriterRole:
         """
         if not self._server.catch_up(or_refused=not self._policy.is_enforced):
             return
-        current = self._files.observe()
+        current = self._state.observe()
         if current.view != member.view or current.phase != "primary" or current.has_lost_quorum:
             return
-        is_standby = self._files.has(run_files.READ_ONLY)
-        if not is_standby and self._files.read_only_table() is not None:
+        is_standby = self._state.is_standby
+        if not is_standby and self._state.volume.read_only_table() is not None:
             is_standby = True
-            self._files.flag(run_files.READ_ONLY, is_set=True)  # The table may end before standby.py sees it.
+            self._state.mark = Mark.NEW  # The table may end before standby.py sees it.
         self._server.allow_local_reads()
         if self._policy.is_enforced and not is_standby and not self._open():
             return
@@ -202,10 +189,10 @@ class WriterRole:
             self._read_only_due = self._clock() + _READ_ONLY_SECONDS
 
     def _fence(self) -> None:
-        """The others may have another writer by now. `notify` keeps the server waiting until this is done."""
+        """The others may have another writer by now. The server waits in its notification until this is done."""
         if self._refuses_writes():
             self._begin_handover()
-            self._files.flag(run_files.LOST_QUORUM, is_set=False)
+            self._state.has_lost_quorum = False
 
     def _refuses_writes(self) -> bool:
         return not self._policy.is_enforced or self._server.refuse_writes()
@@ -226,7 +213,7 @@ class WriterRole:
         if has_readers and not is_gentle:
             self._server.kill_local_readers()
         # An event that starts on a read-only member fails (events.py).
-        is_busy = is_gentle and (has_readers or (self._policy.is_enforced and self._files.has("runs-events")))
+        is_busy = is_gentle and (has_readers or (self._policy.is_enforced and self._state.runs_events))
         if handover and not self._have_sessions_ended(handover, member, is_busy=is_busy):
             return False
         if not self._refuses_writes():

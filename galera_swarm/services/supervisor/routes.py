@@ -10,9 +10,8 @@ from galera_swarm.services.supervisor.health import ANY, READER, WRITER, health_
 from galera_swarm.services.supervisor.health_port import Request
 from galera_swarm.services.supervisor.role import WriterRole
 from galera_swarm.services.supervisor.rules import HAS_RESERVED, RESERVATION
-from galera_swarm.services.supervisor.run_files import RunFiles, first_line
+from galera_swarm.services.supervisor.state import State
 
-_IPV4 = re.compile(r"[0-9]+(\.[0-9]+){3}")
 _FALLBACK = re.compile(r"/fallback/([0-9]{1,10})")
 
 
@@ -24,7 +23,7 @@ class Routes:
     make_read_only: as in `Fallback`.
     """
 
-    files: RunFiles
+    state: State
     role: WriterRole
     balancers: Balancers
     metrics: Callable[[], str]
@@ -46,14 +45,14 @@ class Routes:
                 return 202, "coordinates events with the other members"
             case "/metrics":
                 return 200, await asyncio.to_thread(self.metrics)
-            case "/peers":
-                return 200, await asyncio.to_thread(self._known_peers)
+            case "/peers":  # A load balancer may have lost their names.
+                return 200, ",".join(await asyncio.to_thread(self.state.volume.peer_addresses))
         return await self._check(request, request.path if request.path in (WRITER, READER) else ANY)
 
     async def _check(self, request: Request, path: str) -> tuple[int, str]:
         credential = request.headers.get("balancer")
         is_admitted = credential is None or await self._admit(request.address, credential)
-        member, role = self.files.observe(), self.role
+        member, role = self.state.observe(), self.role
         is_cut = role.cuts_readers if path == READER else role.is_cut
         status, reason = health_answer(path, member, is_writer=role.is_writer, is_cut=is_cut)
         if not is_admitted and status not in (410, 503):
@@ -68,12 +67,7 @@ class Routes:
         if not self.balancers.authenticate(address, credential):
             return False
         for _ in range(15):
-            if address in self.balancers.trusted or self.files.observe().phase != "primary":
+            if address in self.balancers.trusted or self.state.observe().phase != "primary":
                 break
             await asyncio.sleep(0.1)
         return address in self.balancers.trusted
-
-    def _known_peers(self) -> str:
-        """Return the peers' last known addresses, for a load balancer that lost their names."""
-        addresses = map(first_line, sorted((self.files.keep_dir / "peers").glob("*")))
-        return ",".join(filter(_IPV4.fullmatch, addresses))

@@ -74,11 +74,6 @@ class Server:
         self._has_caught_up = False
         self._errors = ErrorLog("switch this member's read_only")
 
-    def assume_writer(self) -> None:
-        """Take over from a supervisor that died with a reservation."""
-        self._writable_run = self._running()
-        self._local_reads_run = "" if self._keeps_sync_wait else self._running()
-
     def _is_running(self, run: str) -> bool:
         return bool(run) and run == self._running()
 

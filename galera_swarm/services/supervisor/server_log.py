@@ -1,6 +1,7 @@
 """Finds in the server's log what its status does not show. The log is in memory, and may be truncated."""
 
 import re
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,19 @@ _PLACE = re.compile(r"primary = yes.*my_idx = ([0-9]+), memb_num = ([0-9]+)")
 
 def _read(log: Path) -> str:
     return log.read_text("latin-1") if log.exists() else ""
+
+
+def last_lines(log: Path) -> str:
+    """Return the end of any log, which may be large or missing."""
+    with suppress(FileNotFoundError), log.open("rb") as file:
+        file.seek(max(0, log.stat().st_size - 65536))
+        return file.read().decode(errors="replace")
+    return ""
+
+
+def lines_with(log: Path, hint: str) -> list[str]:
+    text = _read(log)
+    return [line for line in text.split("\n") if hint in line] if hint in text else []
 
 
 def _find(pattern: re.Pattern[str], text: str, hint: str, other_hint: str) -> list[Any]:

@@ -5,14 +5,15 @@
 """
 
 import os
+import shutil
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from galera_swarm.services.supervisor.log import say
-from galera_swarm.services.supervisor.run_files import RunFiles, first_line
 from galera_swarm.services.supervisor.sql import Session, SqlError
+from galera_swarm.services.supervisor.state import State
 
 LIMIT_BYTES, TURN_SECONDS = 100_000_000, 5
 _TURNS_PER_LOOKUP = 12
@@ -22,23 +23,21 @@ _OVERFULL = "SHOW GLOBAL STATUS WHERE Variable_name = 'Threads_connected' AND Va
 class SlowLog:
     """Has its own thread, since the volume's disk may hang. On Percona, only root may reopen the log."""
 
-    def __init__(self, files: RunFiles, session: Session, limit_bytes: int) -> None:
-        self._files, self._session, self._limit = files, session, limit_bytes
-        self._previous = files.keep_dir / "slow-log.1"
+    def __init__(self, state: State, session: Session, limit_bytes: int) -> None:
+        self._state, self._session, self._limit = state, session, limit_bytes
+        self._previous = state.volume.keep / "slow-log.1"
         self._log: Path | None = None
         self._turns_to_lookup = 0
         self._must_reopen = False
 
     def turn(self) -> None:
         self._turns_to_lookup -= 1
-        if self._turns_to_lookup <= 0 and self._files.has("was_primary"):
+        if self._turns_to_lookup <= 0 and self._state.was_primary:
             # A full volume, which cannot take the path, needs the rotation most.
             with suppress(SqlError, OSError):
                 self._look_up()
                 self._turns_to_lookup = _TURNS_PER_LOOKUP
         if self._log and self._log.is_file() and self._log.stat().st_size > self._limit:
-            import shutil  # Most members never need it, and it loads three compression libraries.
-
             shutil.move(self._log, self._previous)  # The user's file may be outside the volume.
             if not self._reopen():
                 say(f"Cannot reopen the slow log yet; the server writes to {self._previous}")
@@ -50,12 +49,9 @@ class SlowLog:
         ((is_on, name),) = self._rows("SELECT @@global.slow_query_log, @@global.slow_query_log_file")
         if not is_on:
             return
-        self._log = Path(os.path.realpath(self._files.data_dir / name))
-        note = self._files.keep_dir / "slow-log"
-        if first_line(note) != str(self._log):
-            draft = note.with_suffix(".new")
-            draft.write_text(f"{self._log}\n", "utf-8")
-            draft.replace(note)
+        self._log = Path(os.path.realpath(self._state.volume.data / name))
+        if self._state.volume.read("slow-log") != str(self._log):
+            self._state.volume.write("slow-log", str(self._log))
 
     def _reopen(self) -> bool:
         """Until this succeeds, the server writes to the rotated file."""

@@ -17,6 +17,7 @@ from galera_swarm.services.agent_common.login import (
 from galera_swarm.services.agent_common.session import forget_tls_errors
 
 SqlError = pymysql.MySQLError
+MONITOR_USER = "galera_swarm_monitor"
 #: These let a session work on a member that applies nothing, or has no quorum.
 DIRTY_READS = "wsrep_sync_wait = 0, wsrep_dirty_reads = ON"
 #: InnoDB lists its transactions in the system's time zone.
@@ -145,6 +146,12 @@ class Scripts:
 
 def is_mariadb(session: Session) -> bool:
     return "MariaDB" in session.rows("SELECT VERSION()")[0][0]
+
+
+def error_text(error: SqlError) -> str:
+    """Return it on one line, as the image's client would print it."""
+    code, *text = error.args or [0]
+    return " ".join(f"ERROR {code}: {' '.join(map(str, text))}".split())
 
 
 def is_refusal(error: SqlError) -> bool:

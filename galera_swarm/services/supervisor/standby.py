@@ -7,10 +7,11 @@ from dataclasses import replace
 from galera_swarm.services.supervisor import demotion
 from galera_swarm.services.supervisor import standby_rules as rules
 from galera_swarm.services.supervisor.log import ErrorLog, say
+from galera_swarm.services.supervisor.member import Mark
 from galera_swarm.services.supervisor.role import WriterRole
-from galera_swarm.services.supervisor.run_files import RunFiles
 from galera_swarm.services.supervisor.sql import Scripts, Session, SqlError
-from galera_swarm.services.supervisor.standby_rules import Mark, Observation, Progress, Step
+from galera_swarm.services.supervisor.standby_rules import Observation, Progress, Step
+from galera_swarm.services.supervisor.state import State
 
 _STOP_EVENTS = "IF @@global.event_scheduler = 'ON' THEN SET GLOBAL event_scheduler = OFF; END IF"
 _IS_WRITABLE = "SELECT CONCAT(@@global.read_only) IN ('0', 'OFF')"
@@ -27,18 +28,21 @@ class Standby:
     """
 
     def __init__(
-        self, files: RunFiles, role: WriterRole, clock: Callable[[], float], *, root: Session, mysql: Session
+        self, state: State, role: WriterRole, clock: Callable[[], float], *, root: Session, mysql: Session
     ) -> None:
-        self._files, self._role, self._clock, self._root, self._mysql = files, role, clock, root, mysql
+        self._state, self._role, self._clock, self._root, self._mysql = state, role, clock, root, mysql
         self._scripts = Scripts(root, ["SET SESSION lock_wait_timeout = 3"])
         self._done = Progress()
         self._errors = ErrorLog("follow the cluster's read-only state")
 
     def turn(self) -> float | None:
         """Act once. After a failure, return the seconds until the next turn."""
-        files = self._files
+        state = self._state
         seen = Observation(
-            phase=files.phase(), run=files.running_server(), table=files.read_only_table(), mark=files.mark()
+            phase=state.phase(),
+            run=state.running_server(),
+            table=state.volume.read_only_table(),
+            mark=state.mark,
         )
         if seen.phase != "nonprimary" and self._done.has_stopped_replica:
             self._done = replace(self._done, has_stopped_replica=False)
@@ -61,7 +65,7 @@ class Standby:
                 return self._accept_writes(seen)
             case Step.CHECK_DATA:
                 self._done = replace(self._done, due=self._clock() + rules.REPEAT_SECONDS)
-                if demotion.may_have_marks(self._files.data_dir):
+                if demotion.may_have_marks(self._state.volume.data):
                     self._restore_accounts()
                 self._done = Progress(checked_run=seen.run)
             case Step.STOP_REPLICA:  # Only once, since one that hangs keeps its connection.
@@ -72,14 +76,14 @@ class Standby:
     def _refuse_writes(self, seen: Observation) -> bool:
         """The accounts come first, so that no client returns with its privilege."""
         if seen.mark in (None, Mark.NEW):
-            self._files.set_mark(Mark.SWITCHING)
+            self._state.mark = Mark.SWITCHING
             say("The cluster is now read-only; closing client sessions")
         ((is_writable,),) = self._scripts.run(_STOP_EVENTS, demotion.DEMOTE, _IS_WRITABLE)
         if rules.closes_sessions(seen.mark, is_writable=bool(is_writable)):
-            self._files.set_mark(Mark.SWITCHING)
+            self._state.mark = Mark.SWITCHING
             if not self._role.enter_standby():
                 return False
-        self._files.set_mark(Mark.CLOSED)
+        self._state.mark = Mark.CLOSED
         self._scripts.run(_CONFIRM, demotion.REPLACE_ROLE)
         self._done = Progress(confirmed_table=seen.table, due=self._clock() + rules.REPEAT_SECONDS)
         self._errors.succeeded()
@@ -88,7 +92,7 @@ class Standby:
     def _accept_writes(self, seen: Observation) -> bool:
         """The mark goes last, so whatever fails or is interrupted is repeated."""
         if seen.mark is Mark.CLOSED:  # If the table returns, sessions may have their privilege again.
-            self._files.set_mark(Mark.SWITCHING)
+            self._state.mark = Mark.SWITCHING
         if not self._role.open_if_all_write():
             return False
         self._restore_accounts()

@@ -5,19 +5,12 @@ has handed over to its own standby. Galera does not replicate read_only, so each
 """
 
 from dataclasses import dataclass
-from enum import Enum, StrEnum, auto
+from enum import Enum, auto
+
+from galera_swarm.services.supervisor.member import Mark
 
 #: How often a standby looks for new accounts and a manual change, and a failed check of the data is repeated.
 REPEAT_SECONDS = 15
-
-
-class Mark(StrEnum):
-    """The content of the file `read-only`, by which a new supervisor goes on where the last one died."""
-
-    NEW = ""  # A new writer has seen the table first.
-    SWITCHING = "switching"
-    STARTED = "starting"  # The launcher has started the server read-only.
-    CLOSED = "on"
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -1,12 +1,14 @@
 """Gives a task a thread, so that it can block or fail without stopping any other."""
 
+import socket
 import threading
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from contextlib import suppress
 
 from galera_swarm.services.supervisor.log import ErrorLog
-from galera_swarm.services.supervisor.run_files import RunFiles
+
+_MAX_CONNECTIONS = 64
 
 
 def repeat(doing: str, task: Callable[[], float | None], seconds: float) -> None:
@@ -25,21 +27,28 @@ def repeat(doing: str, task: Callable[[], float | None], seconds: float) -> None
     threading.Thread(target=loop, daemon=True).start()
 
 
-@dataclass
-class ProcessLimit:
-    """Notices that the member can start no process, which a healthy one never tries.
+def serve(doing: str, listener: socket.socket, handle: Callable[[socket.socket], None]) -> None:
+    """Handle each connection in a thread of its own. Further ones wait while there are many."""
+    places, errors = threading.Semaphore(_MAX_CONNECTIONS), ErrorLog(doing)
 
-    A thread counts against the same limits. The scripts then restart the server (supervision/resources.sh).
-    """
-
-    files: RunFiles
-    _failures: int = 0
-
-    def probe(self) -> None:
+    def attend(connection: socket.socket) -> None:
         try:
-            threading.Thread().start()
-        except RuntimeError:
-            self._failures += 1
-        else:
-            self._failures = 0
-        self.files.flag("lacks_processes", is_set=self._failures >= 15)
+            with connection, suppress(ConnectionError, TimeoutError):
+                handle(connection)
+        except Exception as exc:  # noqa: BLE001 -- it concerns one request
+            errors.failed(exc)
+        finally:
+            places.release()
+
+    def accept() -> None:
+        while True:
+            connection = listener.accept()[0]
+            places.acquire()
+            try:
+                threading.Thread(target=attend, args=[connection], daemon=True).start()
+            except RuntimeError:
+                places.release()
+                connection.close()
+                raise
+
+    repeat(doing, accept, 0.1)

@@ -4,15 +4,15 @@ from collections.abc import Callable
 from contextlib import closing
 
 from galera_swarm.services.supervisor.balancers import Balancers
-from galera_swarm.services.supervisor.run_files import RunFiles
 from galera_swarm.services.supervisor.sql import Session
+from galera_swarm.services.supervisor.state import State
 
 
 class ProxyTrust:
     """It leaves the server's setting alone until a load balancer asks for trust."""
 
-    def __init__(self, files: RunFiles, balancers: Balancers, connect: Callable[[], Session]) -> None:
-        self._files, self._balancers, self._connect = files, balancers, connect
+    def __init__(self, state: State, balancers: Balancers, connect: Callable[[], Session]) -> None:
+        self._state, self._balancers, self._connect = state, balancers, connect
         self._run = ""
 
     def update(self) -> None:
@@ -20,9 +20,9 @@ class ProxyTrust:
         balancers, wanted = self._balancers, self._balancers.authenticated()
         if not wanted and not balancers.trusted:
             return
-        if (run := self._files.running_server()) != self._run:
+        if (run := self._state.running_server()) != self._run:
             self._run, balancers.trusted = run, frozenset()
-        if wanted != balancers.trusted and run and self._files.has("was_primary"):
+        if wanted != balancers.trusted and run and self._state.was_primary:
             with closing(self._connect()) as session:
                 session.rows(f"SET GLOBAL proxy_protocol_networks = '{','.join(sorted(wanted))}'")
             balancers.trusted = wanted

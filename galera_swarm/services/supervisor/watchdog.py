@@ -1,32 +1,28 @@
 """Restarts a server that has stopped answering SQL. It will not recover, and Swarm sees a healthy process."""
 
-import os
 from collections.abc import Callable
 from dataclasses import dataclass
 from signal import SIGKILL, SIGTERM
 
-from galera_swarm.services.supervisor.peers import Peers
+from galera_swarm.services.supervisor.exchange.peers import Peers
 from galera_swarm.services.supervisor.reports import Reports
-from galera_swarm.services.supervisor.run_files import RunFiles
 from galera_swarm.services.supervisor.sql import SqlError, is_refusal
+from galera_swarm.services.supervisor.state import State
 
 TIMEOUT_SECONDS = 60
 _SHUTDOWN_SECONDS = 10
-#: The reason code. In the file step_down, it tells a later supervisor that this stop is not the scripts'.
-_CODE = "unresponsive"
 
 
 @dataclass(kw_only=True)
 class Watchdog:
     """Has its own thread. ping: logs in unless a poll has just been answered. It raises SqlError."""
 
-    files: RunFiles
+    state: State
     ping: Callable[[], object]
     peers: Peers
     clock: Callable[[], float]
     sleep: Callable[[float], None]
     timeout: float = TIMEOUT_SECONDS
-    kill: Callable[[int, int], None] = os.kill
 
     def __post_init__(self) -> None:
         self._silent_run, self._since = "", 0.0
@@ -39,21 +35,19 @@ class Watchdog:
         seconds = int(self.clock() - self._since)
         if error and self._is_overdue(seconds) and self._watched_server() == run:
             text = f"The server has not answered SQL for {seconds} s ({error}); restarting it"
-            Reports(self.files).set_reason(_CODE, text)
-            self.files.mark_step_down(_CODE)
+            Reports(self.state).set_reason("unresponsive", text)
+            self.state.steps_down = True
             self._silent_run = ""
-            self.kill(pid := int(run.rpartition("/")[2]), SIGTERM)
+            self.state.signal_server(SIGTERM)
             self.sleep(_SHUTDOWN_SECONDS)
-            if self.files.running_server() == run:
-                self.kill(pid, SIGKILL)
+            if self.state.running_server() == run:
+                self.state.signal_server(SIGKILL)
 
     def _watched_server(self) -> str:
         """A server that was never Primary may still be receiving data, and a graceful stop may take long."""
-        files = self.files
-        is_stopping = files.phase() == "stopping" or (
-            files.has("step_down") and files.read("step_down") != _CODE
-        )
-        return files.running_server() if files.has("was_primary") and not is_stopping else ""
+        state = self.state
+        is_stopping = state.phase() == "stopping" or state.steps_down
+        return state.running_server() if state.was_primary and not is_stopping else ""
 
     def _silence(self) -> str:
         """Return the error, if it is a timeout or a failed connection. Any other is an answer."""
@@ -68,6 +62,6 @@ class Watchdog:
         if seconds < self.timeout:
             return False
         return seconds >= 10 * self.timeout or any(
-            answer["phase"] == "primary" and self.files.name not in answer["view"].split(",")
+            answer["phase"] == "primary" and self.state.name not in answer["view"].split(",")
             for answer in self.peers.ask_all(waited=seconds)
         )

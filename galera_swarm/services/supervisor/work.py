@@ -7,31 +7,31 @@ from pathlib import Path
 
 from galera_swarm.services.supervisor import work_rules as rules
 from galera_swarm.services.supervisor.log import say
-from galera_swarm.services.supervisor.run_files import RunFiles
+from galera_swarm.services.supervisor.state import State
 from galera_swarm.services.supervisor.work_rules import Process, Work
 
 
 class WorkReport:
     """transfer_dir: where this flavor receives an SST. It is in the volume, whose disk may hang."""
 
-    def __init__(self, files: RunFiles, transfer_dir: Path, proc: Path = Path("/proc")) -> None:
-        self._files, self._transfer_dir, self._proc = files, transfer_dir, proc
+    def __init__(self, state: State, transfer_dir: Path, proc: Path = Path("/proc")) -> None:
+        self._state, self._transfer_dir, self._proc = state, transfer_dir, proc
         self._work = Work()
 
     def sample(self) -> None:
         """providers/galera/work.py parses the line in the log."""
-        files, phase = self._files, self._files.observe().phase
-        if not rules.is_awaited(phase, steps_down=files.has("step_down")):
+        state, phase = self._state, self._state.observe().phase
+        if not rules.is_awaited(phase, steps_down=state.steps_down):
             self._work = Work()
             return
         self._work, working = rules.progress(
             self._work, list(_workers(self._proc)), phase=phase, receives_sst=self._transfer_dir.is_dir()
         )
         for process in working:
-            files.set_worked(int(time.time()))
+            state.worked = int(time.time())
             say(
                 f"{process.name} is working: {self._work.bytes_of[process.pid] >> 20} MiB read or written,"
-                f" {process.ticks // 100} s of CPU [v1 working {files.name} {files.read('epoch')}]"
+                f" {process.ticks // 100} s of CPU [v1 working {state.name} {state.epoch}]"
             )
 
 

@@ -247,11 +247,12 @@ class Database(Section):
         return copy
 
     def environment(self) -> dict[str, str]:
-        """Return the keys that end in my.cnf, as server.sh and flavor.sh in services/galera/server take them.
+        """Return the keys that end in my.cnf, as services/supervisor/settings.py takes them.
 
         The sizes are in `settings/sizing.py`.
         """
         return {
+            **({} if self.flavor == "mariadb" else {"GALERA_FLAVOR": self.flavor}),
             **({"GALERA_QUERY_STATISTICS": "on"} if self.query_statistics else {}),
             **({"TZ": zone} if (zone := system_zone(self.my_cnf)) else {}),
         }

@@ -113,7 +113,7 @@ class Agents:
             *("--entrypoint", "/opt/galera-swarm-backup/agent"),
             *(
                 f"--volume={of.name(n)}:/var/lib/mysql",
-                f"--volume={program_dir(self.services / 'galera')}:/opt/galera-swarm:ro",
+                f"--volume={program_dir(None if self.services == SERVICE.parent else self.services / 'galera')}:/opt/galera-swarm:ro",
             ),
             *(
                 f"--volume={self.services}/backup:/opt/galera-swarm-backup:ro",

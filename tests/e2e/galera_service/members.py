@@ -98,7 +98,7 @@ class Members:
     scratch: Path
     image: str = IMAGE
     flavor: str = ""
-    """Directory of the service with the scripts of a flavor that is not MariaDB."""
+    """The name of a flavor that is not MariaDB."""
     mounts: Sequence[str] = ()
     """Further mounts, each as `--volume` takes it."""
     settings: Sequence[str] = ()
@@ -162,14 +162,8 @@ class Members:
             self.restart_on_failure(*numbers)
 
     def _of_flavor(self) -> list[str]:
-        """Return the options for a flavor, as the program sets them: its scripts override ours, and start as
-        root.
-        """
-        if not self.flavor:
-            return []
-        scripts = sorted((SERVICE / self.flavor).iterdir())
-        mounts = [f"--volume={script}:/opt/galera-swarm/{script.name}:ro" for script in scripts]
-        return ["--user=0", *mounts]
+        """Return the options for a flavor, as the program sets them."""
+        return ["--user=0", f"--env=GALERA_FLAVOR={self.flavor}"] if self.flavor else []
 
     def bootstrap(self, *numbers: int) -> None:
         """Bootstraps a cluster of these members, each Synced before the next starts, unless it exists.
@@ -208,7 +202,17 @@ class Members:
 
     def lifelines(self, n: int) -> int:
         """Counts the Primary peers whose death this member would notice at once."""
-        return self.inside(n, f"ls {RUN_DIR}").count("lifeline-")
+        return len(self.inside(n, f"cat {RUN_DIR}/lifelines", check=False).split())
+
+    def ask(self, n: int, request: str, **arguments: object) -> dict:
+        """Sends a request to the member's supervisor, and returns the reply."""
+        line = json.dumps({"request": request, **arguments})
+        return json.loads(docker("exec", "-i", self.name(n), "/opt/galera-swarm/ask", stdin=f"{line}\n"))
+
+    def supervisor(self, n: int) -> str:
+        """Returns its PID, or nothing."""
+        pattern = "services.superviso[r]"
+        return self.inside(n, f"grep -las '{pattern}' /proc/[0-9]*/cmdline | cut -d / -f 3 | head -n 1")
 
     def await_lifelines(self, *numbers: int) -> None:
         eventually("all lifelines", lambda: all(self.lifelines(n) == len(numbers) - 1 for n in numbers))

@@ -6,7 +6,8 @@ import pytest
 
 from galera_swarm.cli.client.members import QUERY, Answer, parse_answer
 from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
-from tests.e2e.galera_service.script_versions import released, shipped
+from tests.e2e.galera_service.script_versions import released
+from tests.member_scripts import program_dir
 from tests.e2e.releases import OLDEST_TO_UPDATE
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
@@ -18,7 +19,7 @@ def queried(members: Members, n: int) -> Answer:
 
 
 def test_old_and_new_members_serve_each_other_and_elect_together(members: Members, tmp_path: Path) -> None:
-    old, new = released(OLDEST_TO_UPDATE, tmp_path / "old"), shipped(tmp_path / "new")
+    old, new = released(OLDEST_TO_UPDATE, tmp_path / "old"), program_dir()
     members.scripts = {1: old, 2: new, 3: old}
     members.bootstrap(1, 2, 3)
     with Ledger(members, (1, 2)) as ledger:
@@ -42,7 +43,7 @@ def test_old_and_new_members_hand_the_events_to_each_other(members: Members, tmp
         asked = f"SELECT COUNT(*) > 1 FROM jobs.run WHERE member = 'galera-{n}'"
         eventually(f"events on galera-{n}", lambda: members.sql(n, asked) == ((1,),), 60)
 
-    old, new = released(OLDEST_TO_UPDATE, tmp_path / "old"), shipped(tmp_path / "new")
+    old, new = released(OLDEST_TO_UPDATE, tmp_path / "old"), program_dir()
     (members.scratch / "user.cnf").write_text("[mysqld]\nevent_scheduler = ON\n")
     members.scripts = {1: old, 2: new, 3: old}
     members.bootstrap(1, 2, 3)

@@ -20,7 +20,8 @@ from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.fake_ssh import FakeServer, fake_stack
 from tests.e2e.galera_service.members import RUN_DIR, Members, cut_off, eventually
-from tests.e2e.galera_service.script_versions import released, shipped
+from tests.e2e.galera_service.script_versions import released
+from tests.member_scripts import program_dir
 from tests.e2e.galera_service.stalls import health
 from tests.e2e.releases import OLDEST_TO_UPDATE
 
@@ -92,7 +93,7 @@ def assert_opens(pair: Members) -> None:
 
 def update(pair: Members, n: int) -> None:
     pair.stop(n)
-    pair.scripts[n] = shipped(pair.scratch / f"new-{n}")
+    pair.scripts[n] = program_dir()
     pair.start(n)
     pair.synced(1, 2)
 
@@ -102,7 +103,7 @@ def test_the_role_in_the_data_of_0_5_0_is_replaced(pair: Members) -> None:
     await_answer(pair, ROLES, "1")
     for n in (2, 1):
         pair.stop(n)
-        pair.scripts[n] = shipped(pair.scratch / f"first-{n}")
+        pair.scripts[n] = program_dir()
     pair.start(1, 2)
     pair.synced(1, 2)
     assert_only_agents_write(pair)
@@ -157,7 +158,7 @@ def test_a_standby_is_updated_from_0_7_0(pair: Members) -> None:
     assert_opens(pair)
     raise_fence(FENCE, login(pair, "standby"), 120)
     pair.stop(2)
-    pair.scripts[2] = shipped(pair.scratch / "updated")
+    pair.scripts[2] = program_dir()
     pair.start(2)
     pair.synced(1, 2)
     await_answer(pair, "SELECT CONCAT(@@read_only) IN ('0', 'OFF')", "0")

@@ -1,20 +1,19 @@
 """Implements `resync`, which replaces a member's data by an SST, and `acknowledge`, which clears incidents.
 
 An incident is a member's record that it lost an inconsistency vote or was resynced, and where its old data
-is. A member's `epoch` changes whenever it restarts. `PROGRAM` does the work in the member's container.
+is. A member's `epoch` changes whenever it restarts.
 """
 
 import re
-import shlex
 from collections.abc import Callable, Mapping, Sequence
+from typing import Any
 
-from galera_swarm.cli.client.consistency import PROGRAM, Incident, parse_findings
+from galera_swarm.cli.client.consistency import Incident, findings_in
 from galera_swarm.cli.client.members import (
     SSH_SECONDS,
     Answer,
     Member,
-    failure_of,
-    in_member,
+    ask,
     members_of,
     query_all,
 )
@@ -30,11 +29,6 @@ RESTART_SECONDS = 600
 _COMMAND_SECONDS = 600
 #: The reason codes of a member that is parked because its SST cannot succeed.
 _STUCK = ("sst-backoff", "donor-missing")
-#: Without a volume, the request and its donor would be lost with the container.
-_NEEDS_VOLUME = """[ "${GALERA_STORAGE-}" != ephemeral ] || {
-    echo 'with database.storage: ephemeral it cannot remember a donor; leave out --donor' >&2; exit 1; }
-"""
-_TRANSFERS = """. /opt/galera-swarm/member.sh; grep -aF 'State transfer from' "$log_file" || true"""
 
 #: Asks the operator about a member, by its name.
 Confirm = Callable[[str], bool]
@@ -55,7 +49,7 @@ def resync(outputs: Outputs, name: str, donor: str, confirm: Confirm) -> None:
         raise OperationError(message)
     answers = _answers(members)
     require_donor(name, donor, answers)
-    _run(member, f"{_NEEDS_VOLUME if donor else ''}{PROGRAM} resync {shlex.quote(donor)}")
+    _ask(member, "resync", donor=donor)
     now = _await_return(member, answers[name].notes.get("epoch"))
     new = set(now.findings.incidents) - set(answers[name].findings.incidents)
     if _why_stuck(answers[name]):  # the earlier attempt has moved the data aside
@@ -76,7 +70,7 @@ def _donor_of(member: Member) -> str:
     The result is empty without one.
     """
     pattern = rf"\({re.escape(member.name)}\): State transfer from \S+ \((.+)\) complete"
-    found = re.search(pattern, _run(member, _TRANSFERS))
+    found = re.search(pattern, "\n".join(_ask(member, "transfers")["lines"]))
     return found[1] if found else ""
 
 
@@ -145,12 +139,9 @@ def acknowledge(outputs: Outputs, name: str, *, delete_data: bool, confirm: Conf
         if delete_data and not confirm(member.name):
             message = f"nothing was changed on {member.name}"
             raise OperationError(message)
-        times = " ".join(str(incident.time) for incident in due[member.name])
-        action = "delete-data" if delete_data else "acknowledge"
-        after = parse_findings(_run(member, f"{PROGRAM} {action} {times} && {PROGRAM} show").splitlines())
-        left = [
-            incident for incident in after.incidents if delete_data and str(incident.time) in times.split()
-        ]
+        times = [incident.time for incident in due[member.name]]
+        after = findings_in(_ask(member, "acknowledge", times=times, deletes_data=delete_data))
+        left = [incident for incident in after.incidents if delete_data and incident.time in times]
         missing += [
             f"the old data of {member.name} is not deleted: it is {old_data.location}" for old_data in left
         ]
@@ -193,10 +184,10 @@ def _named(members: Sequence[Member], name: str) -> Member:
     raise OperationError(f"{name} is not in this stack; {message}" if name else message)
 
 
-def _run(member: Member, commands: str) -> str:
+def _ask(member: Member, request: str, **arguments: object) -> Mapping[str, Any]:
     with connect(member.target, deadline_seconds=SSH_SECONDS) as session:
-        done = in_member(session, member.service, f"{commands}\n", seconds=_COMMAND_SECONDS)
-    if not done.ok:
-        message = f"{member.name} did not carry out the command: {failure_of(done)}"
+        reply = ask(session, member.service, request, seconds=_COMMAND_SECONDS, **arguments)
+    if reply.failure:
+        message = f"{member.name} did not carry out the command: {reply.failure}"
         raise OperationError(message)
-    return done.stdout
+    return reply.content

@@ -2,11 +2,9 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 
 from galera_swarm.cli.client.members import Answer, Member, query_all
 
-SCRIPTS = Path(__file__).resolve().parent
 _UNREACHABLE = "unreachable"
 #: Errors that refuse a login, and so show that the database server is working.
 _REFUSED = ("ERROR 1040", "ERROR 1045", "ERROR 1203", "ERROR 1226")
@@ -14,7 +12,7 @@ _REFUSED = ("ERROR 1040", "ERROR 1045", "ERROR 1203", "ERROR 1226")
 
 @dataclass(frozen=True, kw_only=True)
 class Evidence:
-    """One member's recovery state. services/galera/election/decide.sh lists all values.
+    """One member's recovery state. services/supervisor/election/standing.py lists all values.
 
     phase: such as "primary" or "parked"; "unreachable" without an answer, with the reason in `why`.
     uuid, seqno: its position, if known. view, view_seqno: the members and number of its last Primary view.
@@ -60,7 +58,7 @@ def ask_all(members: Sequence[Member]) -> list[Evidence]:
 
 def parse_evidence(member: Member, answer: Answer) -> Evidence:
     """Return the recovery state in a member's answer."""
-    # `notes` come from the member's scripts, `facts` from its server; "mute" is the error of that query.
+    # `notes` come from the member's supervisor, `facts` from its server; "mute" is the error of that query.
     notes, facts = answer.notes, answer.facts
     if answer.failure or notes.get("member") != member.name:
         why = answer.failure or "its container's answer cannot be read"

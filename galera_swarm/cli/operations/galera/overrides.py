@@ -5,16 +5,16 @@ file in its volume: `discard` lets it delete its data, and `consent` lets it boo
 data that was shown, so it has no effect on another cluster UUID or position. `seen` is all members' state.
 """
 
-import shlex
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from galera_swarm.cli.client.members import failure_of, in_member, members_of
+from galera_swarm.cli.client.members import ask, members_of
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.galera.dialogue import Confirm, ask_again, must_agree, print_line, show
-from galera_swarm.cli.operations.galera.evidence import SCRIPTS, Evidence
+from galera_swarm.cli.operations.galera.evidence import Evidence
 from galera_swarm.cli.operations.galera.verdict import objections, require_no_primary, unreachable_warnings
+from galera_swarm.services.supervisor.election.winner import SCHEMA_CHANGE_RANKS
 from providers.ssh import connect
 
 #: The timeout for the member to act on an override; its script gives up earlier.
@@ -22,9 +22,6 @@ OVERRIDE_SECONDS = 930
 _SSH_SECONDS = 20.0
 #: Phases without a server. A failed member retries its crash recovery.
 _WAITING = ("parked", "failed")
-#: At equal positions the higher rank wins, as in services/galera/election/winner.sh. A member's `flaw` is
-#: "ddl" if a schema change may be incomplete, and "filled" or "unfilled" after CREATE TABLE ... SELECT.
-SCHEMA_CHANGE_RANKS = {"filled": 3, "no": 2, "ddl": 1, "unfilled": 0}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -64,17 +61,15 @@ def apply_override(outputs: Outputs, judge: Judge, *, named: str, forced: str, c
     override = judge(again, chosen, forced)
     must_agree(seen, again, chosen)
     member = next(member for member in members if member.name == chosen)
-    acts_now = "yes" if override.acts_now else "no"
-    before = f"name={override.name} value={shlex.quote(override.value)} acts_now={acts_now}\n"
     with connect(member.target, deadline_seconds=_SSH_SECONDS) as session:
-        script = before + (SCRIPTS / "override.sh").read_text()
-        ran = in_member(session, member.service, script, seconds=OVERRIDE_SECONDS)
-    if not ran.ok:
-        message = f"{chosen} did not act on it: {failure_of(ran)}"
+        words = {"name": override.name, "value": override.value, "acts_now": override.acts_now}
+        reply = ask(session, member.service, "override", seconds=OVERRIDE_SECONDS, **words)
+    if reply.failure:
+        message = f"{chosen} did not act on it: {reply.failure}"
         raise OperationError(message)
     print_line("")
     show(members)
-    print_line(f"\n{chosen} {ran.stdout.strip()}. `galera-swarm status` shows its progress.")
+    print_line(f"\n{chosen} {reply.content['outcome']}. `galera-swarm status` shows its progress.")
 
 
 def discard(seen: Sequence[Evidence], named: str, forced: str) -> Override:

@@ -4,16 +4,14 @@ The members are queried again after the confirmation, and the promotion runs onl
 shown.
 """
 
-import shlex
 import sys
 from collections.abc import Callable
 from getpass import getpass
 
-from galera_swarm.cli.client.members import Member, failure_of, in_member, members_of
+from galera_swarm.cli.client.members import Member, ask, members_of
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.galera.dialogue import Confirm, ask_again, must_agree, print_line, show
-from galera_swarm.cli.operations.galera.evidence import SCRIPTS
 from galera_swarm.cli.operations.galera.verdict import judge
 from providers.ssh import connect
 
@@ -71,13 +69,14 @@ def typed_password(member: str) -> str:
 
 def _promote_member(member: Member, password: Password) -> str:
     """Promote the member. Returns why that failed, or "". A refused password changes nothing, so retry."""
-    why = _run_script(member)
+    why = _request(member, "")
     if _DENIED in why:
-        why = _run_script(member, before=f"root_password={shlex.quote(password(member.name))}\n")
+        why = _request(member, password(member.name))
     return why
 
 
-def _run_script(member: Member, before: str = "") -> str:
+def _request(member: Member, root_password: str) -> str:
     with connect(member.target, deadline_seconds=_SSH_SECONDS) as session:
-        script = before + (SCRIPTS / "promote.sh").read_text()
-        return failure_of(in_member(session, member.service, script, seconds=PROMOTE_SECONDS))
+        return ask(
+            session, member.service, "promote", seconds=PROMOTE_SECONDS, root_password=root_password
+        ).failure

@@ -11,6 +11,7 @@ from galera_swarm.cli.client.members import SSH_SECONDS, Member, failure_of, in_
 from galera_swarm.cli.client.outputs import Outputs, has_one_writer
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.replication.agents import Agents
+from providers.member_login import ROOT_CLIENT
 from providers.patience import NotYet, Patience
 from providers.replication import AgentReport
 from providers.ssh import Completed, connect
@@ -19,11 +20,7 @@ from providers.ssh import Completed, connect
 Confirm = Callable[[str], bool]
 
 _OPEN_SECONDS = 60
-_CLIENT = """set -o pipefail
-for part in member server; do . "/opt/galera-swarm/$part.sh"; done
-client_config "$run_dir/cutover.cnf" root "$secrets_dir/galera_root_password" || exit
-trap 'rm -f "$run_dir/cutover.cnf"' EXIT
-mariadb --defaults-file="$run_dir/cutover.cnf" --host=localhost """
+_CLIENT = f"{ROOT_CLIENT} --host=localhost "
 #: Arguments for that client.
 _READ_BACK = "-N -e 'SELECT @@global.read_only' </dev/null\n"
 _MAKE_WRITABLE = """-e "BEGIN NOT ATOMIC

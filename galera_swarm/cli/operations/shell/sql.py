@@ -12,7 +12,7 @@ import secrets
 import shlex
 import subprocess
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, field
 from itertools import chain
@@ -29,26 +29,14 @@ from galera_swarm.cli.operations.shell.local_client import InMember, local_clien
 from galera_swarm.cli.operations.shell.packed import unpacked
 from galera_swarm.cli.operations.shell.script import Command, LocalLoad, Piece, Script, open_file
 from galera_swarm.cli.operations.shell.ssh import is_interactive
+from galera_swarm.services.agent_common import dumps
 from providers.containers import require_container
+from providers.member_login import ROOT_CLIENT
 from providers.ssh import SshError, UnreachableError
 
-#: Runs in the container with the client's options as arguments. The login file is unlinked at once.
-_LOGIN = """
-. /opt/galera-swarm/member.sh && . /opt/galera-swarm/server.sh && login=$(mktemp "$run_dir/login.XXXXXXXX") &&
-    client_config "$login" root "$secrets_dir/galera_root_password" && exec 9<"$login" || exit
-rm -f "$login"
-export MYSQL_HISTFILE=/dev/null LC_ALL=C.UTF-8
-set -- "$(program mariadb mysql)" --defaults-file=/dev/fd/9 --default-character-set=utf8mb4 --comments "$@"
-"""
-_CLIENT = _LOGIN + 'exec "$@"'
-#: Adapts a dump as for init scripts. `adapt_dump` wants a file with the dump's header, and the text on stdin.
-_CLIENT_OF_MYSQL_DUMP = f"""{_LOGIN}
-. /opt/galera-swarm/flavor.sh && . /opt/galera-swarm/scripts.sh || exit
-decompress() {{ echo '-- MySQL dump '; }}
-set -o pipefail
-adapt_dump - | "$@"
-"""
-#: `--member` may name a read-only member. This replaces the scripts' init-command, so reads see all earlier
+#: Runs in the container with the client's options as arguments.
+_CLIENT = f'export MYSQL_HISTFILE=/dev/null LC_ALL=C.UTF-8{ROOT_CLIENT} --default-character-set=utf8mb4 --comments "$@"'
+#: `--member` may name a read-only member. This replaces the usual init-command, so reads see all earlier
 #: commits, as those of any client do.
 _ALLOW_DDL = "--init-command=SET wsrep_OSU_method = TOI"
 _MYSQL_DUMP = re.compile(rb"(.*\n){0,8}-- MySQL dump ")
@@ -56,6 +44,7 @@ _MYSQL_DUMP = re.compile(rb"(.*\n){0,8}-- MySQL dump ")
 _KNOWN_BYTES, _KNOWN_SECONDS = 1 << 20, 0.5
 #: Finds SET GLOBAL in lower-case text, to warn of it afterwards. A false match only costs a query.
 _SETS_GLOBAL = re.compile(rb"(set|,)\s*(global\s|@@global\.)")
+_Adapt = Callable[[Iterable[bytes]], Iterator[bytes]]
 _NO_FILES = (
     "This shell runs in the member's container, and cannot read files on this machine. For `source` and"
     " LOAD DATA LOCAL, install the `mariadb` client here, or use `galera-swarm sql -e`."
@@ -73,16 +62,25 @@ def run_sql(
     with servers[members[0].server].shared() as first:  # usually the writer's, so one login serves
         chosen = _chosen(members, member, first)
         host = first if chosen.server == members[0].server else servers[chosen.server]
-        return _run_client(host, chosen, statement, [*output, *[f"--database={database}"] * bool(database)])
+        adapt = (
+            dumps.for_mariadb
+            if "MariaDB" in outputs["database"].get("version", "MariaDB")
+            else dumps.for_percona
+        )
+        return _run_client(
+            host, chosen, statement, [*output, *[f"--database={database}"] * bool(database)], adapt
+        )
 
 
-def _run_client(host: Host, chosen: Member, statement: str | None, given: Sequence[str]) -> int:
+def _run_client(
+    host: Host, chosen: Member, statement: str | None, given: Sequence[str], adapt: _Adapt
+) -> int:
     def in_member(*words: str, terminal: bool = False) -> AbstractContextManager[list[str]]:
         program = f'exec docker exec -{"it" if terminal else "i"} "$c" {shlex.join(words)}'
         return host.openssh(f"{require_container(chosen.service)}; {program}", terminal=terminal)
 
     options = ["--max-allowed-packet=1G", "--local-infile=1", _ALLOW_DDL, *given]
-    batch = _Batch(in_member)
+    batch = _Batch(in_member, adapt)
     if statement is not None:
         status = batch.run(io.BufferedReader(io.BytesIO(os.fsencode(statement))), options)
     elif not is_interactive():
@@ -117,11 +115,25 @@ def _warn_of_variables(host: Host, member: Member) -> None:
             print(f"warning: {variable_warning(changed, [member.name])}", file=sys.stderr)
 
 
+def _lines(texts: Iterable[bytes]) -> Iterator[bytes]:
+    unfinished: list[bytes] = []
+    for line in chain.from_iterable(map(io.BytesIO, texts)):
+        unfinished.append(line)
+        if line.endswith(b"\n"):
+            yield b"".join(unfinished)
+            unfinished.clear()
+    yield b"".join(unfinished)
+
+
 @dataclass
 class _Batch:
-    """One script. Its files for LOAD DATA LOCAL are copied into `directory`, in the container."""
+    """One script. Its files for LOAD DATA LOCAL are copied into `directory`, in the container.
+
+    adapt: makes a MySQL dump loadable, as for init scripts.
+    """
 
     in_member: InMember
+    adapt: _Adapt
     directory: str = field(default_factory=lambda: f"/tmp/sql-{secrets.token_hex(8)}")  # noqa: S108
     uploads: int = 0
     sets_global: bool = False
@@ -139,16 +151,17 @@ class _Batch:
         text = b"".join(piece for piece in start if isinstance(piece, bytes))
         is_dump, has_commands = bool(_MYSQL_DUMP.match(text)), any(isinstance(p, Command) for p in start)
         is_binary = b"\0" in text or is_dump or not is_whole or not has_commands
-        program = _CLIENT_OF_MYSQL_DUMP if is_dump else _CLIENT
         is_table = sys.stdout.isatty() and {"--batch", "--raw"}.isdisjoint(options)
         options = [*options, *["--binary-mode"] * is_binary, *["--table"] * is_table]
         pieces = start if is_whole else chain(start, iter(self.queue.get, None))
+        texts = self._texts(pieces, is_binary)
+        texts = self.adapt(_lines(texts)) if is_dump else texts
         try:
-            with self.in_member("bash", "-c", program, "sql", *options) as command:
+            with self.in_member("bash", "-c", _CLIENT, "sql", *options) as command:
                 # `ssh` would hide that its output cannot be written, or report it as a failure of SSH.
                 relay = None if sys.stdout.isatty() else subprocess.PIPE
                 client = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=relay)
-                Thread(target=self._send, args=(pieces, client.stdin, is_binary), daemon=True).start()
+                Thread(target=self._send, args=(texts, client.stdin, is_binary), daemon=True).start()
                 status = _print_results(client)
         finally:
             if self.uploads:
@@ -181,10 +194,10 @@ class _Batch:
                 size += len(piece) if isinstance(piece, bytes) else 0
         return pieces, False
 
-    def _send(self, pieces: Iterable[Piece], client: IO[bytes], is_binary: bool) -> None:
+    def _send(self, texts: Iterable[bytes], client: IO[bytes], is_binary: bool) -> None:
         with suppress(BrokenPipeError), client:  # the client stops at the first error
             try:
-                for text in self._texts(pieces, is_binary):
+                for text in texts:
                     # Outside binary mode, the client drops one carriage return at the end of a line.
                     client.write(text if is_binary else text.replace(b"\n", b"\r\n"))
                     if self.queue.empty():

@@ -105,7 +105,7 @@ def _adoption(agent: Agent, rebuilt: Rebuilt, domain: int) -> str:
         present = agent.notebook.read()
     own = [domain] if domain == rebuilt.server.cluster_domain else []
     return (
-        as_member("account_statements")
+        as_member("accounts")
         + after_restore(agent.config.member, present)
         + position_statements(without(rebuilt.replay.position.values(), *own))
     )

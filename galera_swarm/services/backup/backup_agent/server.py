@@ -20,7 +20,7 @@ from .options import buffer_pool_mb, cluster_domain, option_file, zone_environme
 from .sql import Client, SqlError
 from .system import as_member, killed_for_memory, locked, output_of, remove, text_of, write_private
 
-#: The replayed log may change root's password. `account_statements` removes this account again.
+#: The replayed log may change root's password. The members' own account statements remove this account again.
 _ACCOUNT = "galera_swarm_restore"
 #: An unused ID, since the server would treat events with its own ID as its relay log's.
 _SERVER_ID = 4294967291
@@ -29,7 +29,7 @@ _SERVER_ID = 4294967291
 def members_options(config: Config) -> list[str]:
     """Return the options that a member starts with."""
     with locked(config.spool / "options.lock"):
-        as_member("write_server_config")
+        as_member("options")
         printed = output_of("my_print_defaults", f"--defaults-file={config.run_dir}/my.cnf", "--mysqld")
     return printed.split("\n")
 

@@ -11,6 +11,7 @@ from typing import Any
 
 import pymysql
 
+from galera_swarm.services.agent_common.client_options import LOCAL_READS, UNVERIFIED, login_options
 from galera_swarm.services.agent_common.locks import IS_LOCKED
 from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT, is_from_server
 from galera_swarm.services.agent_common.masking import without_secrets
@@ -22,7 +23,7 @@ from .config import Config
 from .errors import BackupError
 from .outdated_tls import NO_CHECK_TIME, OutdatedTls
 from .schedule import Standing
-from .system import as_member, output_of, text_of
+from .system import output_of, text_of, write_private
 
 Rows = list[list[str]]
 #: A text, which is split at its semicolons; or single statements, which are sent as they are.
@@ -203,12 +204,14 @@ class Cluster:
     def write_login(self) -> None:
         """Writes the programs' option files. From 11.4 on they verify by default; older ones skip TLS."""
         config, authority = self._config, self._config.secret("authority")
-        unverified = ["disable-ssl-verify-server-cert"]
+        unverified = [UNVERIFIED]
+        login = [
+            *LOCAL_READS,
+            *login_options(AGENT_USER, self._password.read_text("utf-8").partition("\n")[0]),
+        ]
         usual = [f"ssl-ca={authority}", "ssl-verify-server-cert"] if text_of(authority) else unverified
         for path, lines in ((self._relayed, [*unverified, "skip-ssl"]), (config.login, ["ssl", *usual])):
-            as_member("client_config", path, AGENT_USER, self._password)
-            with path.open("a") as file:
-                file.write("\n".join([*lines, ""]))
+            write_private(path, "\n".join([*login, *lines, ""]))
 
     def others(self) -> list[Client]:
         """Return all members but ours.

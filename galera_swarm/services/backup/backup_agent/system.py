@@ -143,9 +143,9 @@ def output_of(*command: str | Path) -> str:
     return done.stdout
 
 
-def as_member(function: str, *words: str | Path) -> str:
-    """Return what a function of the members' scripts prints."""
-    return output_of(_AS_MEMBER, function, *words)
+def as_member(wanted: str) -> str:
+    """Return what services/supervisor/for_agents.py prints."""
+    return output_of(_AS_MEMBER, wanted)
 
 
 @functools.cache

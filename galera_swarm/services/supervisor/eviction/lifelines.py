@@ -1,6 +1,6 @@
 """Keeps a lifeline to every peer: a connection of the peer protocol that stays open after the signed reply.
 
-The peer closes it when its server exits (services/galera/peers/lifeline.sh), and the peer's kernel does when
+The peer closes it when its server exits (exchange/listener.py), and the peer's kernel does when
 the whole container is killed.
 """
 
@@ -10,14 +10,14 @@ import threading
 import time
 from collections.abc import Callable
 
-from galera_swarm.services.supervisor import peers
-from galera_swarm.services.supervisor.addresses import ADDRESS
 from galera_swarm.services.supervisor.eviction.rules import Knock, is_closed, may_evict
+from galera_swarm.services.supervisor.exchange.peers import Peers
+from galera_swarm.services.supervisor.exchange.protocol import MAX_LINE
 from galera_swarm.services.supervisor.member import Peer
-from galera_swarm.services.supervisor.peers import Exchange
 from galera_swarm.services.supervisor.provider import Provider
 from galera_swarm.services.supervisor.reports import Reports
-from galera_swarm.services.supervisor.run_files import EVICTED, LIFELINE, RunFiles
+from galera_swarm.services.supervisor.state import State
+from galera_swarm.services.supervisor.volume import ADDRESS
 
 _GALERA_PORT, _KNOCKS = 4567, 15
 #: After three missed heartbeats a peer no longer counts as Primary. After ten such waits, it is given up.
@@ -41,62 +41,66 @@ class Lifelines:
 
     def __init__(
         self,
-        files: RunFiles,
-        exchange: Exchange,
+        state: State,
+        peers: Peers,
         provider: Provider,
         sleep: Callable[[float], None] = time.sleep,
     ) -> None:
-        self._files, self._exchange, self._provider, self._sleep = files, exchange, provider, sleep
+        self._state, self._peers, self._provider, self._sleep = state, peers, provider, sleep
         self._threads: dict[str, threading.Thread] = {}
         self._deciding = threading.Lock()  # Two peers may die together.
-        for outdated in files.run_dir.glob(f"{LIFELINE}*"):
-            outdated.unlink()
+        self._last_evicted = ""
 
     def follow_view(self) -> None:
         self._threads = {uuid: thread for uuid, thread in self._threads.items() if thread.is_alive()}
-        for peer in self._others() if self._files.running_server() else ():
+        for peer in self._others() if self._state.running_server() else ():
             if peer.uuid not in self._threads and ADDRESS.fullmatch(peer.address):
                 self._threads[peer.uuid] = threading.Thread(target=self._follow, args=[peer], daemon=True)
                 self._threads[peer.uuid].start()
 
     def _others(self) -> list[Peer]:
-        return [peer for peer in self._files.view() if peer.name != self._files.name]
+        return [peer for peer in self._state.view() if peer.name != self._state.name]
 
     def _follow(self, peer: Peer) -> None:
         if self.await_closed(peer) and self.has_exited(peer):
             self.evict(peer)
         self._sleep(5)  # before the next attempt, since the peer may refuse the lifeline
 
-    def await_closed(self, peer: Peer, port: int = peers.PORT) -> bool:
+    def await_closed(self, peer: Peer) -> bool:
         """Rule 1. Return True only if the peer has closed a lifeline on which it had proved its name."""
-        request = self._exchange.request("watch")
+        request, exchange = self._peers.request("watch"), self._peers.exchange
         try:
-            with socket.create_connection((peer.address, port), timeout=20) as lifeline:
-                lifeline.sendall(request.line)
+            with socket.create_connection((peer.address, self._peers.port), timeout=20) as lifeline:
+                lifeline.sendall(exchange.write_request(request))
                 with lifeline.makefile("rb", buffering=0) as reply:
-                    line, signature = reply.readline(peers.MAX_LINE), reply.readline(65)
-                is_peer = self._exchange.answer(request, line, signature).get("member") == peer.name
+                    line, signature = reply.readline(MAX_LINE), reply.readline(65)
+                is_peer = exchange.read_reply(request, line, signature).get("member") == peer.name
                 return is_peer and self._await_end(lifeline, peer)
         except OSError:
             return False
         finally:
-            self._files.flag(LIFELINE + peer.uuid, is_set=False)
+            self._note(peer, is_primary=False)
 
     def _await_end(self, lifeline: socket.socket, peer: Peer) -> bool:
         """Each heartbeat is a line with the peer's phase."""
-        files, silences, run = self._files, 0, self._files.running_server()
+        state, silences, run = self._state, 0, self._state.running_server()
         lifeline.settimeout(_SILENT_SECONDS)
-        while run and files.running_server() == run and peer in files.view() and silences < _MAX_SILENCES:
+        while run and state.running_server() == run and peer in state.view() and silences < _MAX_SILENCES:
             try:
-                if not (phases := lifeline.recv(peers.MAX_LINE)):
+                if not (phases := lifeline.recv(MAX_LINE)):
                     return True
                 silences = 0
             except TimeoutError:
                 phases, silences = b"", silences + 1
             except ConnectionResetError:
                 return True
-            files.flag(LIFELINE + peer.uuid, is_set=phases.split()[-1:] == [b"primary"])
+            self._note(peer, is_primary=phases.split()[-1:] == [b"primary"])
         return False
+
+    def _note(self, peer: Peer, *, is_primary: bool) -> None:
+        with self._deciding:
+            if is_primary != (peer.uuid in self._state.lifelines):
+                self._state.lifelines ^= {peer.uuid}
 
     def has_exited(self, peer: Peer, knock: Callable[[str], Knock] = knock) -> bool:
         """Rule 2. The process that held the lifeline may have been killed alone."""
@@ -115,17 +119,16 @@ class Lifelines:
         Galera drops a join message that follows another within 0.1 s, as the decisive one does here, and
         repeats it only after a period (join_rate_limit in evs_proto.cpp). So that is short for a second.
         """
-        files, period = self._files, self._files.provider_option(_PERIOD)
+        state, period = self._state, self._provider.at_start(_PERIOD)
         with self._deciding:
             others = [other.uuid for other in self._others()]
-            alive = [uuid for uuid in others if files.has(LIFELINE + uuid)]
-            if files.phase() != "primary" or not may_evict(
-                peer.uuid, others, alive=alive, last_evicted=files.read(EVICTED)
+            if state.phase() != "primary" or not may_evict(
+                peer.uuid, others, alive=state.lifelines, last_evicted=self._last_evicted
             ):
                 return
-            files.write(EVICTED, peer.uuid)
+            self._last_evicted = peer.uuid
         if self._provider.set(("evs.evict", peer.uuid), ("evs.evict", ""), (_PERIOD, "PT0.1S")):
-            Reports(files).say(f"Evicted {peer.name}, whose server has exited")
+            Reports(state).say(f"Evicted {peer.name}, whose server has exited")
         self._sleep(1)
         self._provider.set((_PERIOD, period))
 

@@ -1,4 +1,4 @@
-"""The session that polls the server, and the logins that it passes on to the member's scripts."""
+"""The session that polls the server, and the logins that it passes on to the image's programs."""
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -7,16 +7,16 @@ from typing import Any
 
 import pymysql
 
+from galera_swarm.services.agent_common.client_options import UNVERIFIED, login_options
 from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT
 from galera_swarm.services.supervisor.polling.answers import STATEMENTS, Down, Failure, Poll, parse_status
-from galera_swarm.services.supervisor.run_files import CROWDED, RunFiles
+from galera_swarm.services.supervisor.run_files import CROWDED, OTHER_LOGIN
 from galera_swarm.services.supervisor.sql import Login, SqlError
+from galera_swarm.services.supervisor.state import State
 
 #: It then logs in again, to check that new clients can.
 _POLLS_PER_LOGIN = 10
 _TOO_MANY_CONNECTIONS = 1040
-#: The scripts' monitor.cnf includes this file. It is empty while the monitor can log in.
-_OTHER_LOGIN = "login.cnf"
 
 
 class Client:
@@ -29,18 +29,19 @@ class Client:
 
     def __init__(
         self,
-        files: RunFiles,
+        state: State,
         connect: "Callable[[Login], pymysql.Connection[Any]]",
         logins: Sequence[Login],
         listens: Callable[[], bool],
         *,
         has_tls: bool,
+        has_extra_port: bool,
     ) -> None:
-        self._files, self._connect, self._listens, self._has_tls = files, connect, listens, has_tls
+        self._state, self._connect, self._listens, self._has_tls = state, connect, listens, has_tls
         self._monitor, *self._administrators = logins
         self._connection: pymysql.Connection[Any] | None = None
         self._login: Login | None = None
-        self._polls = 0
+        self._polls, self._has_extra_port = 0, has_extra_port
 
     def poll(self) -> Poll:
         # A closed session proves nothing, so it is replaced at once. The monitor comes twice, so that a
@@ -48,7 +49,7 @@ class Client:
         logins = [self._monitor, self._monitor, *self._administrators]
         for login in [self._login, *logins] if self._login else logins:
             try:
-                return self._poll_as(replace(login, on_socket=not self.is_crowded()))
+                return self._poll_as(replace(login, on_socket=not self._state.is_crowded))
             except SqlError as exc:
                 self.close()
                 if _is_timeout(exc):
@@ -70,9 +71,7 @@ class Client:
                 cursor.execute(statement)
                 values.update(cursor.fetchall())
         if login != self._login:
-            self._files.try_write(
-                _OTHER_LOGIN, "" if login.user == self._monitor.user else self._options(login)
-            )
+            self._state.publish(OTHER_LOGIN, "" if login.user == self._monitor.user else self._options(login))
             self._login = login
         return parse_status(values)
 
@@ -86,13 +85,11 @@ class Client:
         self._disconnect()
         self._login = None
 
-    def is_crowded(self) -> bool:
-        return bool(self._files.read(CROWDED))
-
     def set_crowded(self, *, is_crowded: bool) -> None:
-        """Send the scripts and an SST to the extra port, or back. A flavor without that port has no file."""
-        if self._files.has(CROWDED):
-            self._files.try_write(CROWDED, self._options(self._extra_port_login()) if is_crowded else "")
+        """Send our own sessions, those of commands and an SST to the extra port, or back."""
+        if self._has_extra_port and is_crowded != self._state.is_crowded:
+            self._state.publish(CROWDED, self._options(self._extra_port_login()) if is_crowded else "")
+            self._state.is_crowded = is_crowded
 
     def _extra_port_login(self) -> Login:
         """Remote root may have been removed."""
@@ -105,12 +102,11 @@ class Client:
 
     def _options(self, login: Login) -> str:
         """Return an option file for the image's clients. The agents' account needs TLS even on the socket."""
-        password = login.password.replace("\\", "\\\\").replace('"', '\\"')
-        lines = ["[client]", f"user={login.user}", f'password="{password}"']
+        lines = login_options(login.user, login.password)
         if not login.on_socket:
             lines += ["host=127.0.0.1", f"port={EXTRA_PORT}"]
         if self._has_tls and (login.user == AGENT_USER or not login.on_socket):
-            lines += ["disable-ssl-verify-server-cert", "ssl"]
+            lines += [UNVERIFIED, "ssl"]
         return "\n".join(lines)
 
 

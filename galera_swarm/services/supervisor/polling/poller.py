@@ -1,7 +1,6 @@
 """Polls the server while it is in a Primary component. `rules.py` decides."""
 
 import threading
-import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 
@@ -19,7 +18,7 @@ from galera_swarm.services.supervisor.polling.answers import (
 )
 from galera_swarm.services.supervisor.polling.client import Client
 from galera_swarm.services.supervisor.polling.rules import History, Observation
-from galera_swarm.services.supervisor.run_files import READ_ONLY, RELAXED, STALLED, WRITER, RunFiles
+from galera_swarm.services.supervisor.state import State
 
 _POLL_SECONDS, _SOON = 0.8, 0.1
 #: A position is current for this long.
@@ -37,7 +36,7 @@ class Poller:
 
     def __init__(
         self,
-        files: RunFiles,
+        state: State,
         client: Client,
         kernel: Kernel,
         ask_health: Callable[[Sequence[str]], Iterable[int]],
@@ -45,7 +44,7 @@ class Poller:
         *,
         has_single_writer: bool,
     ) -> None:
-        self._files, self._client, self._kernel, self._clock = files, client, kernel, clock
+        self._state, self._client, self._kernel, self._clock = state, client, kernel, clock
         self._ask_health, self._has_single_writer = ask_health, has_single_writer
         self.has_progress, self.has_evicted = threading.Event(), threading.Event()
         self._forget()
@@ -69,10 +68,12 @@ class Poller:
 
         A server that has become Synced is polled at once, since clients may be waiting for it.
         """
-        if not self._files.has_quorum():
+        if not self._state.has_quorum():
             self._forget()
+            if not self._state.server_pid:
+                self._client.set_crowded(is_crowded=False)
             return _SOON
-        is_joining = self._files.phase() == "joining"
+        is_joining = self._state.phase() == "joining"
         if not is_joining or self._clock() - self._polled_at >= _POLL_SECONDS:
             self._poll()
             self._polled_at = self._clock()
@@ -83,29 +84,27 @@ class Poller:
         if isinstance(seen.poll, Status) and seen.poll.has_evicted:
             self.has_evicted.set()
         self._record_progress(seen.poll)
-        was_crowded = self._client.is_crowded()
-        if rules.is_crowded(seen.poll, was_crowded=was_crowded) != was_crowded:
-            self._client.set_crowded(is_crowded=not was_crowded)
+        self._client.set_crowded(is_crowded=rules.is_crowded(seen.poll, was_crowded=self._state.is_crowded))
         self._history, result = self._judge(seen)
         if result:
-            self._files.set_last_poll(result)
+            self._state.last_poll = result
             if result.health is not seen.last.health:
-                self._files.wake_role()
+                self._state.wake_role()
 
     def _observe(self) -> Observation:
-        files = self._files
-        was_standby = files.has(READ_ONLY)  # A standby may begin or end during the poll.
+        state = self._state
+        was_standby = state.is_standby  # A standby may begin or end during the poll.
         poll = self._client.poll()
         seen = Observation(
             poll=poll,
-            last=files.last_poll(),
+            last=state.last_poll,
             progress=self.progress,
-            is_writer=files.has(WRITER),
-            is_relaxed=files.has(RELAXED),
-            may_be_read_only=self._has_single_writer or was_standby or files.has(READ_ONLY),
-            ticks=self._kernel.ticks(files.read("server_pid")) if poll is Failure.LATE else 0,
+            is_writer=state.is_writer,
+            is_relaxed=state.is_relaxed,
+            may_be_read_only=self._has_single_writer or was_standby or state.is_standby,
+            ticks=self._kernel.ticks(state.server_pid) if poll is Failure.LATE else 0,
         )
-        is_cut_off = rules.may_be_outdated(seen) and server_log.transitions(files.log).is_cut_off
+        is_cut_off = rules.may_be_outdated(seen) and server_log.transitions(state.log).is_cut_off
         if isinstance(poll, Status) and is_cut_off:
             return replace(seen, poll=replace(poll, cluster_status="non-Primary"))
         return seen
@@ -115,16 +114,15 @@ class Poller:
         usual, alone = (rules.judge(self._history, seen, is_last_resort=value) for value in (False, True))
         if usual == alone:
             return usual
-        statuses = list(self._ask_health(self._files.observe().view.others))
+        statuses = list(self._ask_health(self._state.observe().view.others))
         return alone if rules.is_last_resort(seen.last.health, statuses) else usual
 
     def _record_progress(self, poll: Poll) -> None:
-        """Peers get the file `progress`, and the entrypoint reads it after a crash."""
+        """Peers get it, and it counts after a crash (data/inconsistency.py)."""
         if not (progress := next_progress(self.progress, poll, self.idle_backlog)):
             return
         if self.progress.position not in (None, progress.position):
-            self._files.flag(STALLED, is_set=False)
+            self._state.stall = None
         self.progress, self._progress_at = progress, self._clock()
-        position = "-" if progress.position is None else progress.position
-        self._files.try_write("progress", f"{time.time_ns() // 1000} {position} {progress.flow}")
+        self._state.progress = self._progress_at, progress.position, progress.flow
         self.has_progress.set()

@@ -1,18 +1,17 @@
 """Examines a server whose position does not advance, and acts on a stall. `rules.py` decides."""
 
-import os
 import random
 import signal
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from galera_swarm.services.supervisor import counters
+from galera_swarm.services.supervisor.data.history import History
 from galera_swarm.services.supervisor.kernel import Kernel
 from galera_swarm.services.supervisor.member import Answer
 from galera_swarm.services.supervisor.polling.answers import Flow
 from galera_swarm.services.supervisor.polling.poller import Poller
 from galera_swarm.services.supervisor.reports import Reports
-from galera_swarm.services.supervisor.run_files import LOCKED, RELAXED, STALLED, WRITER, RunFiles
 from galera_swarm.services.supervisor.stalls import rules
 from galera_swarm.services.supervisor.stalls.activity import LEAST_KIB, Cause
 from galera_swarm.services.supervisor.stalls.rules import SAMPLE_SECONDS, Action, Sample, Stall, Step
@@ -25,10 +24,9 @@ from galera_swarm.services.supervisor.stalls.survey import (
     pauses_all_others,
     survey,
 )
+from galera_swarm.services.supervisor.state import State
 
 _SAMPLES_OF_HUNG_DISK = 20
-#: Peers see this file as `leaving`, and the entrypoint counts it (supervision/backoff.sh).
-_LEAVING = "left_stalled"
 _EXPLANATIONS = {
     Cause.UNKNOWN: "its applier threads hang",
     Cause.DISK_FULL: "its disk is full",
@@ -42,35 +40,34 @@ _EXPLANATIONS = {
 class Examiner:
     """Has its own thread. patience: the idle samples after which the member leaves the pool."""
 
-    files: RunFiles
+    state: State
     poller: Poller
     server: StalledServer
     kernel: Kernel
     ask_peers: Callable[[], Sequence[Answer]]
     sleep: Callable[[float], None]
     patience: int
-    kill: Callable[[int, int], None] = os.kill
 
     def __post_init__(self) -> None:
-        """An earlier supervisor may have ended during an examination."""
-        self._reports, self._recorded = Reports(self.files), self.files.read(STALLED)
+        self._reports = Reports(self.state)
+        self._recorded: tuple[int, Cause] | None = None
 
     def turn(self) -> None:
         """Wait for a poll. Nothing else happens while transactions are applied, or none arrive."""
         self.poller.has_progress.wait()
         progress = self.poller.progress
         try:
-            if progress.has_caught_up and self.files.has(RELAXED):
+            if progress.has_caught_up and self.state.is_relaxed:
                 self.server.restore_flow_control()
             elif progress.is_stuck:
-                self._examine(Sampler(self.files, self.server, self.kernel, progress.position))
+                self._examine(Sampler(self.state, self.server, self.kernel, progress.position))
         finally:
             self.poller.has_progress.clear()
             self.server.close()
-            if progress.is_stuck or not self.files.has(STALLED):
+            if progress.is_stuck or not self.state.stall:
                 self._clear()
-            if not self.files.has("step_down"):
-                self.files.flag(_LEAVING, is_set=False)
+            if not self.state.steps_down:
+                self.state.leaves_stalled = False
 
     def check_space(self) -> None:
         """Galera counts a transaction only once it is in the gcache, so a full member shows no backlog."""
@@ -79,7 +76,7 @@ class Examiner:
 
     def report_low_space(self) -> None:
         """Warn of a filling disk before it causes a failure."""
-        if self.files.running_server() and (room := self._room()):
+        if self.state.running_server() and (room := self._room()):
             self._reports.report("disk-low", room)
 
     def _room(self) -> str:
@@ -88,7 +85,7 @@ class Examiner:
 
     def _examine(self, sampler: Sampler) -> None:
         self._sampler, self._position = sampler, sampler.status.position
-        self._stall = Stall(patience=self.patience, was_writer=self.files.has(WRITER))
+        self._stall = Stall(patience=self.patience, was_writer=self.state.is_writer)
         if not self._stands_still():
             return
         if self.poller.progress.flow is Flow.MUTE:
@@ -121,7 +118,7 @@ class Examiner:
 
     def _stands_still(self) -> bool:
         is_unchanged = self.poller.progress.position == self._sampler.status.position == self._position
-        is_serving = self.files.has_quorum() and bool(self.files.running_server())
+        is_serving = self.state.has_quorum() and bool(self.state.running_server())
         return is_unchanged and is_serving and self.poller.is_current()
 
     def _stands_still_after_pause(self) -> bool:
@@ -129,17 +126,17 @@ class Examiner:
         return self._stands_still()
 
     def _survey(self) -> Survey:
-        return survey(
-            self.files.name, self.files.recorded_view(), self.poller.progress.position, self.ask_peers()
-        )
+        view = History(self.state.volume).view()
+        own = {"view": ",".join(view.members), "view_seqno": str(view.seqno)} if view else {}
+        return survey(self.state.name, own, self.poller.progress.position, self.ask_peers())
 
     def _act(self, action: Action, sample: Sample) -> bool:
         """Return whether the examination goes on."""
         if action.status:
             if not action.is_tolerated:
-                self.files.flag(LOCKED, is_set=False)
-            elif not self.files.has(LOCKED):
-                self.files.try_write(LOCKED, "yes" if self._stall.was_writer else "")
+                self.state.lock_spares_writer = None
+            elif self.state.lock_spares_writer is None:
+                self.state.lock_spares_writer = self._stall.was_writer
             self._record(action.status, action.cause)
         match action.step:
             case Step.CLEAR:
@@ -160,7 +157,7 @@ class Examiner:
         Such a disk soon blocks the server's status queries too, so only the kernel's counters can show it: a
         thread does not wake up, and no write completes.
         """
-        pid, samples = self.files.read("server_pid"), 0
+        pid, samples = self.state.server_pid, 0
         blocked, writes = counters.waiting_for_disk(self.kernel.threads(pid)), None
         while blocked:
             self.sleep(SAMPLE_SECONDS)
@@ -170,10 +167,10 @@ class Examiner:
                 break
             samples += 1
             if samples >= _SAMPLES_OF_HUNG_DISK and (found := self._survey()).is_behind and found.applying:
-                self.files.flag(LOCKED, is_set=False)
+                self.state.lock_spares_writer = None
                 self._record(503, Cause.DISK)
                 # A donor may still be sending.
-                if self.files.read("status").startswith("synced") and self._restart(Cause.DISK):
+                if self.state.notified.status == "synced" and self._restart(Cause.DISK):
                     return True
         return False
 
@@ -184,8 +181,8 @@ class Examiner:
         brings the rest. Each member announces its intent before it asks its peers, so of any two, at least
         one sees the other and retries later.
         """
-        files = self.files
-        files.flag(_LEAVING, is_set=True)
+        state = self.state
+        state.leaves_stalled = True
         found = self._survey()
         self._stall = replace(self._stall, is_behind=found.is_behind)
         way = choose_exit(found, is_deadlocked=is_deadlocked)
@@ -194,33 +191,32 @@ class Examiner:
             or not self._stands_still()
             or (way is Exit.GIVE_UP_WEIGHT and not self.server.give_up_weight())
         ):
-            files.flag(_LEAVING, is_set=False)
+            state.leaves_stalled = False
             self.sleep(random.uniform(0, 0.5))  # noqa: S311 -- no secret
             return False
         self._record_incident(cause, "Restarted this member's server to unblock the cluster")
-        files.step_down()
-        self.kill(int(files.read("server_pid")), signal.SIGKILL)
+        state.step_down()
+        state.signal_server(signal.SIGKILL)
         return True
 
     def _record(self, status: int, cause: Cause) -> None:
-        if self._recorded == f"{status} {cause}":
+        if self._recorded == (status, cause):
             return
-        self._recorded = f"{status} {cause}"
-        self.files.try_write(STALLED, self._recorded)
+        self._recorded = self.state.stall = status, cause
         position, room = "-" if self._position is None else self._position, self._room()
         text = f"This member stopped applying transactions at seqno {position} because {_EXPLANATIONS[cause]}"
         self._reports.set_reason(cause, f"{text}; {room}" if room else text)
 
     def _record_incident(self, cause: Cause, remedy: str) -> None:
         self._reports.record_incident(
-            cause, f"{remedy}. It had stopped applying transactions because {_EXPLANATIONS[cause]}"
+            cause,
+            f"{remedy}. It had stopped applying transactions because {_EXPLANATIONS[cause]}",
+            is_reason=True,
         )
 
     def _clear(self) -> None:
         if not self._recorded:
             return
-        self._recorded = ""
-        for name in (STALLED, LOCKED):
-            self.files.flag(name, is_set=False)
-        if self.files.has_quorum():
+        self._recorded = self.state.stall = self.state.lock_spares_writer = None
+        if self.state.has_quorum():
             self._reports.clear_reason("applying", "This member applies transactions again")

@@ -102,7 +102,7 @@ def count(stall: Stall, sample: Sample) -> Stall:
 
 
 def needs_survey(stall: Stall, sample: Sample) -> bool:
-    """A query starts processes on each peer, so during a lock there is one only every few seconds.
+    """A query takes time, so during a lock there is one only every few seconds.
 
     The writer can keep its role without the peers.
     """

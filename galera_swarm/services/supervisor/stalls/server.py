@@ -8,9 +8,9 @@ from typing import Any
 from galera_swarm.services.supervisor.polling.answers import Status, parse_status
 from galera_swarm.services.supervisor.provider import Provider
 from galera_swarm.services.supervisor.reports import Reports
-from galera_swarm.services.supervisor.run_files import RELAXED, RunFiles
 from galera_swarm.services.supervisor.sql import Session, SqlError, is_refusal
 from galera_swarm.services.supervisor.stalls.activity import Process, closable
+from galera_swarm.services.supervisor.state import State
 
 #: This is gcs.fc_limit while a lock is held. It is higher than the limit of the queue in rules.py, which must
 #: be reached first. The agents recognise such a member by this value (services/agent_common/locks.py).
@@ -33,7 +33,7 @@ def _text(value: bytes | None) -> str:
 class StalledServer:
     """connect: returns a session that sees and can close every other, and whose texts are bytes."""
 
-    files: RunFiles
+    state: State
     connect: Callable[[], Session]
     provider: Provider
     _session: Session | None = None
@@ -72,28 +72,27 @@ class StalledServer:
                         raise
 
     def relax_flow_control(self) -> None:
-        """Raise the limit of the queue. The file `relaxed` keeps the previous settings.
+        """Raise the limit of the queue.
 
         Unlike a global read lock, a table lock does not desync the member, and wsrep_desync would wait behind
         the blocked appliers. Galera ends a pause only when an applier takes a transaction from the queue
         (gcs_recv in gcs.cpp), which takes one more applier.
         """
-        if self.files.has(RELAXED):
+        if self.state.is_relaxed:
             return
         try:
             limit, appliers = map(int, self._rows(_FLOW_CONTROL)[0])
         except (SqlError, ValueError, TypeError):
             return
-        if not self.files.try_write(RELAXED, f"{limit} {appliers}"):
-            return
-        Reports(self.files).say("A session holds a table lock; queueing transactions without flow control")
+        self.state.relaxed = limit, appliers
+        Reports(self.state).say("A session holds a table lock; queueing transactions without flow control")
         if not self._set_flow_control(RELAXED_FLOW_LIMIT, appliers + 1):
             self.restore_flow_control()
 
     def restore_flow_control(self) -> None:
         """Call this once the queue is short again. With a long one, the old limit would pause the cluster."""
-        if self._set_flow_control(*map(int, self.files.read(RELAXED).split())):
-            self.files.flag(RELAXED, is_set=False)
+        if (before := self.state.relaxed) and self._set_flow_control(*before):
+            self.state.relaxed = None
 
     def _set_flow_control(self, limit: int, appliers: int) -> bool:
         return self.provider.set(

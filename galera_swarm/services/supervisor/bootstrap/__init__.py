@@ -1,0 +1,1 @@
+"""Creates a cluster's first data. Stored names call that initial bootstrap its "birth"."""

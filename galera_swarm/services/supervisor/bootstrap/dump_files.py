@@ -1,0 +1,54 @@
+"""Reads init scripts that may be compressed. That is detected by content, not by name."""
+
+import re
+import subprocess
+from collections import deque
+from pathlib import Path
+from typing import IO, cast
+
+from galera_swarm.services.supervisor import programs
+from galera_swarm.services.supervisor.flavors.errors import SetupError
+
+_ZSTD = b"\x28\xb5\x2f\xfd"
+_PROGRAMS = {b"\x1f\x8b": "gzip", b"\xfd7zX": "xz", _ZSTD: "zstd"}
+_CREATE_DATABASE = re.compile(rb"""(^|[;"'])\s*CREATE\s+(DATABASE|SCHEMA)\s""", re.IGNORECASE)
+
+
+def _magic(path: Path) -> bytes:
+    with path.open("rb") as file:
+        return file.read(4)
+
+
+def start_reading(path: Path, errors: IO[bytes] | int = subprocess.DEVNULL) -> "subprocess.Popen[bytes]":
+    """Return a process that prints the file's text."""
+    magic = _magic(path)
+    command = next(([name, "-dc"] for start, name in _PROGRAMS.items() if magic.startswith(start)), ["cat"])
+    return programs.start([*command, path], stdout=subprocess.PIPE, stderr=errors, bufsize=1 << 20)
+
+
+def text_of(reader: "subprocess.Popen[bytes]") -> IO[bytes]:
+    return cast("IO[bytes]", reader.stdout)
+
+
+def require_complete_zstd_dump(path: Path) -> None:
+    """Raises SetupError. settings/checks/init_scripts.py does that earlier for all other formats."""
+    if _magic(path) != _ZSTD:
+        return
+    with start_reading(path) as reader:
+        first = text_of(reader).read(1000)
+        if not first.replace(b"\0", b"").strip():
+            message = f"the init script {path.name} is empty, which usually means that the dump failed"
+            raise SetupError(message)
+        if re.search(rb"-- (MySQL|MariaDB) dump ", first):
+            end = b"".join([first, *deque(iter(lambda: text_of(reader).read(262144), b""), maxlen=2)])
+            if b"-- Dump completed" not in end[-262144:]:
+                message = f'the init script {path.name} is a truncated dump, without the last line "-- Dump completed"'
+                raise SetupError(message)
+
+
+def creates_database(path: Path, name: str) -> bool:
+    named = re.compile(rb"""[`\s]%b([`;"'\s]|$)""" % re.escape(name.encode()), re.IGNORECASE)
+    with start_reading(path) as reader:
+        # Most of a dump is rows, and this search is much faster than a pattern's.
+        lines = (line for line in text_of(reader) if b"create" in line.lower())
+        return any(_CREATE_DATABASE.search(line) and named.search(line) for line in lines)

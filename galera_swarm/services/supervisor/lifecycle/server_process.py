@@ -1,0 +1,136 @@
+"""Starts the server, copies its log to the container's, and stops it."""
+
+import os
+import threading
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from pathlib import Path
+from signal import SIGKILL, SIGTERM
+from subprocess import Popen, TimeoutExpired
+
+from galera_swarm.services.supervisor import programs
+from galera_swarm.services.supervisor.kernel import read
+from galera_swarm.services.supervisor.log import show
+from galera_swarm.services.supervisor.reports import Reports
+from galera_swarm.services.supervisor.server_log import lines_with
+from galera_swarm.services.supervisor.state import State
+
+#: The log shares the 64 MiB of /dev/shm with other files.
+_LOG_BYTES = 8 << 20
+#: By default, glibc learns to keep freed blocks of up to 32 MiB, so ending a session might free nothing
+#: (memory_guard.py).
+_MALLOC = {"MALLOC_MMAP_THRESHOLD_": str(4 << 20), "MALLOC_TRIM_THRESHOLD_": str(8 << 20)}
+_IDLE_SECONDS, _JOINER_SECONDS = 60, 3
+
+
+class LogCopy:
+    def __init__(self, log: Path) -> None:
+        self._file, self._lock = os.open(log, os.O_RDWR | os.O_CREAT, 0o644), threading.Lock()
+        self._copied = 0
+
+    def copy(self, *, then_empties: bool = False) -> None:
+        """The server appends, so the log can be truncated in place."""
+        with self._lock:
+            text = os.pread(self._file, max(0, os.fstat(self._file).st_size - self._copied), self._copied)
+            self._copied += len(text)
+            if then_empties or self._copied > _LOG_BYTES:
+                os.ftruncate(self._file, 0)
+                if not then_empties:
+                    text += f"galera-swarm: Truncated the server's log at {self._copied} bytes\n".encode()
+                self._copied = 0
+            show(text)
+
+
+def kill_when_idle(state: State, has_ended: Callable[[float], object], kill: Callable[[], None]) -> None:
+    """Wait for a shutdown, which answers no SQL and takes as long as the data is large (work.py).
+
+    has_ended: waits for at most that many seconds. They are counted, so a frozen machine uses up none.
+    """
+    worked, idle = state.worked, 0
+    while not has_ended(1):
+        worked, idle = state.worked, idle + 1 if state.worked == worked else 0
+        if idle >= _IDLE_SECONDS:
+            kill()
+            Reports(state).say(
+                f"The server's shutdown has made no progress for {_IDLE_SECONDS} s; killing it"
+            )
+            return
+
+
+class ServerProcess:
+    """drain: moves the events and the clients to other members."""
+
+    def __init__(self, state: State, log: LogCopy, drain: Callable[[], None]) -> None:
+        self._state, self._log, self._drain = state, log, drain
+        self._starting = threading.Lock()
+        self.is_stopping = False
+
+    def run(self, command: Sequence[str]) -> int:
+        """Return its exit status. Raises OSError if it cannot start."""
+        state, has_exited = self._state, threading.Event()
+        self._log.copy(then_empties=True)
+        with state.recording, self._starting:
+            if self.is_stopping:
+                return 0
+            process = programs.start(command, env=os.environ | _MALLOC)
+            state.has_exited, state.server_pid = has_exited, process.pid
+        status = programs.exit_status(process)
+        with self._starting:
+            state.server_pid = 0
+        has_exited.set()
+        with state.recording:
+            state.activity = "stopping"
+        # SST scripts outlive their server, and would block the next SST.
+        programs.kill_with_descendants(
+            pid for pid in programs.parents() if b"wsrep_sst_" in read(f"/proc/{pid}/cmdline")
+        )
+        self._log.copy()
+        return status
+
+    def has_reached_primary(self) -> bool:
+        """Until then, a starting server holds none of a component's data, and is safe to kill."""
+        return self._state.was_primary or bool(lines_with(self._state.log, "Shifting OPEN -> PRIMARY"))
+
+    def shut_down(self, has_exited: threading.Event, seconds: float | None = None) -> None:
+        """Give it that long, or else as long as it makes progress. has_exited: that of the run to end."""
+
+        def send(signal: int) -> None:
+            if not has_exited.is_set():
+                self._state.signal_server(signal)
+
+        send(SIGTERM)
+        if seconds is None:
+            kill_when_idle(self._state, has_exited.wait, lambda: send(SIGKILL))
+        elif not has_exited.wait(seconds):
+            send(SIGKILL)
+
+    def stop_for_election(self, has_exited: threading.Event, seconds: float | None = None) -> None:
+        """Stop it so that this member decides again. While it waits for a Primary component, it ignores TERM."""
+        if not has_exited.is_set():
+            self._state.steps_down = True
+            self.shut_down(has_exited, seconds if self.has_reached_primary() else 0)
+
+    def restart(self) -> None:
+        has_exited = self._state.has_exited
+        self._drain()
+        self.stop_for_election(has_exited)
+
+    def stop_for_good(self) -> bool:
+        """Return False if there is no server to wait for. A Primary member first drains its clients."""
+        state = self._state
+        with self._starting:
+            self.is_stopping, has_exited = True, state.has_exited
+            if not state.server_pid:
+                return False
+        if state.phase() == "primary" and not state.drain:
+            self._drain()
+        state.activity = "stopping"
+        Reports(state).set_reason("stopping", "Stopping the server")
+        self.shut_down(has_exited, None if state.was_primary else _JOINER_SECONDS)  # It has no data to lose.
+        return True
+
+
+def has_ended(process: "Popen[bytes]", seconds: float) -> bool:
+    with suppress(TimeoutExpired):
+        process.wait(seconds)
+    return process.returncode is not None

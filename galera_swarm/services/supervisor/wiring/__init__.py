@@ -1,0 +1,1 @@
+"""Connects the supervisor's parts, and starts their threads. It makes no decisions."""

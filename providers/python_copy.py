@@ -1,0 +1,9 @@
+"""Copies an image's Python into a directory, from where it runs in the database's image."""
+
+from pathlib import Path
+
+
+def copy_python(image: str, directory: str) -> list[str]:
+    """Return the last arguments of the `docker run` that does it."""
+    script = (Path(__file__).parent / "backup" / "portable_python.py").read_text()
+    return ["--user=0", "--entrypoint=python3", image, "-c", script, directory]
