@@ -115,8 +115,12 @@ FIRED = {
 
 
 def hasty_rules() -> str:
-    """Return the shipped rules, with their `for` durations in seconds instead of minutes and hours."""
-    return re.sub(r"for: (\d+)[mh]\n", r"for: \1s\n", RULES.read_text())
+    """Return the shipped rules, with their `for` durations in seconds instead of minutes and hours.
+
+    Sessions that were ended for memory are forgotten sooner too.
+    """
+    rules = RULES.read_text().replace("memory_short_age_seconds < 900", "memory_short_age_seconds < 90")
+    return re.sub(r"for: (\d+)[mh]\n", r"for: \1s\n", rules)
 
 
 @dataclass(frozen=True, kw_only=True)

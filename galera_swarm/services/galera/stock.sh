@@ -2,11 +2,11 @@
 # shellcheck disable=SC2034 # The init script uses these variables.
 # This file defines what the official image provides to init scripts (docker-entrypoint.sh of
 # MariaDB/mariadb-docker and docker-library/mysql). It is sourced before each script. The client logs in
-# through ~/.my.cnf, and -uroot -p"$MYSQL_ROOT_PASSWORD" also works. The password is not exported; a script
+# through ~/.my.cnf, and -uroot -p"$MYSQL_ROOT_PASSWORD" also works. The password comes on stdin, and is not exported; a script
 # must export it if a program needs it.
 
-IFS= read -r MYSQL_ROOT_PASSWORD <&5 || [[ -n $MYSQL_ROOT_PASSWORD ]]
-exec 5<&-
+IFS= read -r MYSQL_ROOT_PASSWORD
+exec </dev/null
 MARIADB_ROOT_PASSWORD=$MYSQL_ROOT_PASSWORD
 mysql=(docker_process_sql)
 

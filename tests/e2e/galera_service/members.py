@@ -18,6 +18,7 @@ from components.dead_peers import MEMBER_SYSCTLS
 from components.galera.member_files import CAPABILITIES
 from components.galera.python_volume import PYTHON_VOLUME
 from components.galera.timeouts import galera_environment
+from galera_swarm.cli.client.consistency import Findings, findings_in
 from galera_swarm.services.agent_common.login import ALLOW_DDL
 from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
@@ -202,7 +203,8 @@ class Members:
 
     def lifelines(self, n: int) -> int:
         """Counts the Primary peers whose death this member would notice at once."""
-        return len(self.inside(n, f"cat {RUN_DIR}/lifelines", check=False).split())
+        listed = f"cd {RUN_DIR}; cat lifelines; ls lifeline-*"  # 0.7.0 has a file for each.
+        return len(self.inside(n, listed, check=False).split())
 
     def ask(self, n: int, request: str, **arguments: object) -> dict:
         """Sends a request to the member's supervisor, and returns the reply."""
@@ -211,8 +213,13 @@ class Members:
 
     def supervisor(self, n: int) -> str:
         """Returns its PID, or nothing."""
-        pattern = "services.superviso[r]"
-        return self.inside(n, f"grep -las '{pattern}' /proc/[0-9]*/cmdline | cut -d / -f 3 | head -n 1")
+        return self.inside(n, "pgrep -P 1 -f 'services.superviso[r]'", check=False)
+
+    def signal_supervisor(self, n: int, signal: str = "KILL") -> None:
+        self.inside(n, f"kill -{signal} {self.supervisor(n)}")
+
+    def findings(self, n: int) -> Findings:
+        return findings_in(self.ask(n, "status"))
 
     def await_lifelines(self, *numbers: int) -> None:
         eventually("all lifelines", lambda: all(self.lifelines(n) == len(numbers) - 1 for n in numbers))

@@ -10,7 +10,6 @@ import pymysql
 import pytest
 from pymysql.constants import CLIENT
 
-from galera_swarm.cli.client.consistency import Findings, parse_findings
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.operations.consistency import check, repair
 from galera_swarm.cli.operations.consistency.comparison import Comparison
@@ -28,7 +27,6 @@ from tests.e2e.galera_service.members import NOTES, Members, docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]
 
-PROGRAM = "/opt/galera-swarm/consistency"
 WIDE = ", ".join(f"c{n} VARCHAR(250) CHARACTER SET latin1" for n in range(40))
 ODD_NAME = "`Sys`.`a ``b``.c%s\\\t'ü€`"
 #: One of each kind of object, with unusual names, types and engines.
@@ -118,10 +116,6 @@ def assert_equal(members: Members) -> None:
     verdict = compare(members)
     assert (verdict.different, verdict.undecided) == ({}, {})
     assert Item("rows", ODD_NAME) in verdict.equal
-
-
-def findings(members: Members, n: int) -> Findings:
-    return parse_findings(members.inside(n, f"{PROGRAM} show").splitlines())
 
 
 def view_number(members: Members) -> str:
@@ -353,7 +347,7 @@ def test_every_kind_of_difference_is_named_and_a_resync_repairs_it(
     cluster.synced(1, 2, 3)
     assert check.check_consistency(outputs, cluster.password, "t") == check.EQUAL
     eventually("no difference is reported", lambda: checks.differences() == {}, 300)
-    (kept,) = findings(cluster, 2).incidents
+    (kept,) = cluster.findings(2).incidents
     assert "(galera-3)(SYNCED) as donor" in cluster.log(2)
     assert (kept.is_new, kept.data) == (False, "kept")
     cluster.inside(2, f"test -d {NOTES}/voted-out/{kept.time}/data/extra")
@@ -366,20 +360,20 @@ def test_a_voted_out_writer_keeps_its_data_and_reports_until_acknowledged(
         cluster, 1, "CREATE DATABASE lost; SET wsrep_on = OFF; CREATE TABLE lost.t (word CHAR(9) PRIMARY KEY)"
     )
     run(cluster, 1, "INSERT INTO lost.t VALUES ('precious')")
-    eventually("the vote is recorded", lambda: bool(findings(cluster, 1).incidents))
-    eventually("the data is moved", lambda: findings(cluster, 1).incidents[0].data == "kept")
+    eventually("the vote is recorded", lambda: bool(cluster.findings(1).incidents))
+    eventually("the data is moved", lambda: cluster.findings(1).incidents[0].data == "kept")
     cluster.synced(1, 2, 3)
     assert cluster.sql(1, "SHOW TABLES FROM lost") == ()
 
     cluster.start(1)
     cluster.synced(1, 2, 3)
-    (incident,) = findings(cluster, 1).incidents
+    (incident,) = cluster.findings(1).incidents
     assert (incident.is_new, incident.statement) == (True, "INSERT INTO lost.t VALUES (?)")
     assert incident.votes.startswith("galera-1: success, galera-2: error 1146")
     assert "precious" in cluster.in_volume(1, SALVAGE.format(time=incident.time))
 
     repair.acknowledge(outputs, "", delete_data=False, confirm=lambda _: False)
-    assert [(incident.is_new, incident.data) for incident in findings(cluster, 1).incidents] == [
+    assert [(incident.is_new, incident.data) for incident in cluster.findings(1).incidents] == [
         (False, "kept")
     ]
     repair.acknowledge(outputs, "galera-1", delete_data=True, confirm=lambda _: True)

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pymysql
 import pytest
 
-from galera_swarm.cli.client.consistency import PROGRAM, Incident, parse_findings
+from galera_swarm.cli.client.consistency import Incident
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.galera import overrides
 from tests.e2e.cloud import build_image
@@ -60,7 +60,7 @@ def restart_all(members: Members) -> None:
 
 
 def incidents(members: Members, n: int) -> tuple[Incident, ...]:
-    return parse_findings(members.inside(n, f"{PROGRAM} show").splitlines()).incidents
+    return members.findings(n).incidents
 
 
 @pytest.mark.parametrize("is_behind", [True, False])

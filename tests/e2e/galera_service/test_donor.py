@@ -241,8 +241,8 @@ def test_a_member_joins_only_after_its_rollback(lasting: Members) -> None:
     assert lasting.sql(3, "SELECT id FROM mysql.batch ORDER BY id") == ((-1,), (0,))
 
 
-def test_the_disk_writes_of_a_stopping_server_are_reported(lasting: Members) -> None:
-    """No real shutdown of so little data lasts for two samples, so the member is only told of one."""
+def test_the_disk_writes_of_a_server_that_does_not_serve_are_reported(lasting: Members) -> None:
+    """No real join or shutdown of so little data lasts for two samples, so the member is told of one."""
     lasting.bootstrap(1, 2, 3)
     lasting.sql(3, "CREATE TABLE mysql.written (id INT PRIMARY KEY, text LONGTEXT) ENGINE=InnoDB")
     earlier, worked = len(lasting.evidence(3)), int(lasting.inside(3, f"cat {RUN_DIR}/worked"))
@@ -253,11 +253,11 @@ def test_the_disk_writes_of_a_stopping_server_are_reported(lasting: Members) -> 
         lasting.sql(3, "REPLACE mysql.written VALUES (1, REPEAT(UUID(), 10000))")
         return bool(re.search(report, lasting.evidence(3)[earlier:]))
 
-    lasting.inside(3, f"touch {RUN_DIR}/step_down")
+    lasting.ask(3, "notify", words="--status joined")
     try:
         eventually("a report", writes_and_is_reported)
     finally:
-        lasting.inside(3, f"rm {RUN_DIR}/step_down")
+        lasting.ask(3, "notify", words="--status synced")
     assert int(lasting.inside(3, f"cat {RUN_DIR}/worked")) > worked
 
 

@@ -109,8 +109,7 @@ def test_all_are_killed_and_one_known_address_is_enough(balancers: Balancers) ->
         eventually("writes", lambda: len(ledger.acknowledged) > 30)
         members.inside(3, "kill -STOP $(pidof mariadbd)")
         kill_and_occupy(members, 1, 2)
-    # Only its server: the container keeps the address.
-    members.inside(3, "touch /dev/shm/galera-swarm/step_down && kill -KILL $(pidof mariadbd)")
+    members.signal_supervisor(3)  # That kills its server, and the container keeps the address.
     members.start(2)
     members.parked(2, "galera-1", "member-unreachable")
     members.start(1)

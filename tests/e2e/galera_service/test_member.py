@@ -7,7 +7,6 @@ import urllib.request
 
 import pytest
 
-from galera_swarm.cli.operations.galera.evidence import SCRIPTS
 from galera_swarm.settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import (
@@ -87,13 +86,6 @@ def test_a_member_cut_off_waits_and_heals(members: Members) -> None:
     assert docker("inspect", "--format", "{{.State.StartedAt}}", members.name(3)) == started
 
 
-def promote(members: Members, n: int) -> str:
-    """Promote a member as `make promote` does on its server."""
-    return docker(
-        "exec", "--interactive", members.name(n), "bash", "-s", stdin=(SCRIPTS / "promote.sh").read_text()
-    )
-
-
 @pytest.fixture
 def torn(members: Members) -> Members:
     """Return a split brain: one of three members was promoted while the others were Primary and unreachable.
@@ -110,7 +102,8 @@ def torn(members: Members) -> Members:
         "it has lost the quorum", lambda: "nonprimary" in members.inside(1, "/opt/galera-swarm/health")
     )
     members.synced(2, 3)
-    assert "promoted by the operator" in promote(members, 1)
+    assert members.ask(1, "promote") == {}
+    assert "promoted by the operator" in members.evidence(1)
     for n, gone in ((1, 2), (2, 1), (3, 1)):
         eventually("peers forgotten", lambda n=n, gone=gone: members.log(n).count(" cleaning up ") >= gone)  # type: ignore[misc]
     return members

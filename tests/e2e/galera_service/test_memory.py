@@ -132,11 +132,13 @@ def test_a_burst_of_sessions_that_fit_loses_none(members: Members, statements: i
     assert not incident(members).code
 
 
-def test_the_guard_outranks_clients_with_one_capability(members: Members) -> None:
+def test_the_guard_outranks_clients_and_the_server_has_no_capability(members: Members) -> None:
     ((thread,),) = members.sql(1, hungry_jobs.GUARD_SESSION.replace("SELECT 1", "SELECT tid"))
     assert members.inside(1, f"cut -d ' ' -f 19 /proc/{thread}/task/{thread}/stat") == "-20"
-    supervisor = members.inside(1, f"cat /proc/$(($(cat {RUN_DIR}/job-run_supervisor)))/task/*/status")
-    assert set(re.findall(r"Cap(?:Prm|Eff):\s0*(\w+)", supervisor)) == {"800000"}  # CAP_SYS_NICE
+    supervisor = members.inside(1, f"cat /proc/{members.supervisor(1)}/task/*/status")
+    assert set(re.findall(r"Cap(?:Prm|Eff):\s0*(\w+)", supervisor)) == {"800002"}  # SYS_NICE, DAC_OVERRIDE
+    server = members.inside(1, f"cat /proc/{thread}/status")
+    assert set(re.findall(r"Cap(?:Prm|Eff):\s(\w+)", server)) == {"0" * 16}
 
 
 def test_an_idle_session_answers_for_its_memory_table(members: Members) -> None:

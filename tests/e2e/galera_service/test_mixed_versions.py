@@ -4,18 +4,19 @@ from pathlib import Path
 
 import pytest
 
-from galera_swarm.cli.client.members import QUERY, Answer, parse_answer
-from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
+from galera_swarm.cli.client.members import Answer, query
+from tests.e2e.galera_service.fake_ssh import FakeServer
+from tests.e2e.galera_service.members import Ledger, Members, eventually
 from tests.e2e.galera_service.script_versions import released
-from tests.member_scripts import program_dir
 from tests.e2e.releases import OLDEST_TO_UPDATE
+from tests.member_scripts import program_dir
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 
 def queried(members: Members, n: int) -> Answer:
     """Query a member as `status` does."""
-    return parse_answer(docker("exec", "-i", members.name(n), "bash", "-s", stdin=QUERY.read_text()))
+    return query(FakeServer(members, n), members.name(n))
 
 
 def test_old_and_new_members_serve_each_other_and_elect_together(members: Members, tmp_path: Path) -> None:

@@ -123,17 +123,14 @@ def fill_etcd(watching: Watching) -> None:
 
 @contextmanager
 def a_locked_table(members: Members) -> Iterator[None]:
-    """Insert rows on the first member while the third locks the table for a second at a time.
+    """Insert rows on the first member while the third locks the table again and again.
 
-    That makes the third member slow. It may not examine stalls meanwhile, or it would lift its flow control.
+    That makes the third member slow. After a lock that lasts for two polls, it would lift its flow control.
     """
     members.sql(1, "CREATE DATABASE IF NOT EXISTS shop")
     members.sql(1, "CREATE TABLE IF NOT EXISTS shop.orders (id INT AUTO_INCREMENT PRIMARY KEY)")
     # On a busy machine, the writes of one second do not fill a queue of the default length.
     members.sql(3, "SET GLOBAL wsrep_provider_options = 'gcs.fc_limit=1'")
-    hold = "until [ -e /tmp/unlocked ]; do sleep 1; done; rm /tmp/unlocked"
-    stall_lock = "/dev/shm/galera-swarm/stall.lock"
-    docker("exec", "--detach", members.name(3), "flock", stall_lock, "sh", "-c", hold)
     over = threading.Event()
 
     def write() -> None:
@@ -145,7 +142,7 @@ def a_locked_table(members: Members) -> Iterator[None]:
         with members.connection(3, 600) as made, made.cursor() as cursor:
             while not over.wait(0.03):
                 cursor.execute("LOCK TABLES shop.orders WRITE")
-                over.wait(1)
+                over.wait(0.5)
                 cursor.execute("UNLOCK TABLES")
 
     with ThreadPoolExecutor(2) as pool:
@@ -155,7 +152,6 @@ def a_locked_table(members: Members) -> Iterator[None]:
         finally:
             over.set()
             members.sql(3, "SET GLOBAL wsrep_provider_options = 'gcs.fc_limit=16'")
-            members.inside(3, "touch /tmp/unlocked")
     for client in clients:
         client.result()
 
@@ -182,7 +178,6 @@ def test_a_job_needs_too_much_memory(watching: Watching, diary: Diary) -> None:
         "the account is named",
         lambda: any(named in str(letter.get("subject")) for letter in watching.letters()),
     )
-    members.inside(1, "sed -i 's/^[0-9]*/0/' /dev/shm/galera-swarm/ended_for_memory")  # long ago
     diary.healed("SessionsEndedForMemory")
     diary.await_gone("SessionsEndedForMemory")
 
@@ -204,7 +199,9 @@ def test_a_member_is_voted_out(watching: Watching, diary: Diary) -> None:
         )
 
     eventually("a mail with the statement", is_named, 90)
-    members.inside(2, f"/opt/galera-swarm/consistency delete-data $(ls {NOTES}/voted-out)")
+    members.ask(
+        2, "acknowledge", times=[each.time for each in members.findings(2).incidents], deletes_data=True
+    )
     diary.healed("MemberVotedOut")
     diary.await_gone("MemberVotedOut")
     diary.healed(*rejoins)

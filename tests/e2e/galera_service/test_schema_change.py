@@ -13,7 +13,6 @@ import pytest
 
 from bench.database import sysbench
 from galera_swarm.cli.client.members import query
-from galera_swarm.cli.status.schema_change import read_schema_change
 from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
 from tests.e2e.alarms import Diary
@@ -152,8 +151,7 @@ def test_a_million_rows_are_altered_under_a_client_and_restored_across_that(
 
 def seen_by_status(pair: Members, n: int) -> str:
     answer = query(Here(pair), pair.name(n), with_tables=True)
-    change = read_schema_change(f"galera-{n}", answer.facts.get("ddl", ""))
-    return change.statement if change else ""
+    return answer.ddl[1] if answer.ddl else ""
 
 
 @pytest.mark.parametrize(

@@ -117,7 +117,7 @@ def test_a_table_that_cannot_grow_on_a_full_disk(members: Members) -> None:
     assert members.sql(3, count) == ((2,),)
     # On a full btrfs, Galera's further writes to this file fail, and only the log tells of the vote.
     members.inside(3, "cd /var/lib/mysql && cp -p grastate.dat copy && mv copy grastate.dat")
-    assert members.inside(3, '. /opt/galera-swarm/member.sh; stat -f -c %T "$log_file"') == "tmpfs"
+    assert members.inside(3, "stat -f -c %T /dev/shm/galera-swarm/mariadbd.log") == "tmpfs"
     fill(members, 3)
     members.sql(1, "INSERT INTO ledger.one_page VALUES (3, SPACE(400))")
     # Its crash recovery either waits for space or fails.

@@ -16,6 +16,7 @@ from galera_swarm.cli.client.accounts import take_inventory
 from galera_swarm.cli.operations.repair.accounts import repair_accounts
 from providers.galera.accounts import password_hash
 from providers.galera.sql import ACCESS_DENIED, NoSqlError, sql, values
+from providers.member_login import ROOT_CLIENT
 from providers.ssh import Completed, Session
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
@@ -90,11 +91,8 @@ class OnServer(Session):
         return socket.create_connection((self.address, port))
 
 
-#: As a backup agent logs in (services/backup/backup_agent/sql.py).
-AGENT = """cd /opt/galera-swarm && . ./member.sh && . ./flavor.sh && . ./server.sh || exit
-GALERA_TLS_CLIENTS=optional client_config /tmp/agent.cnf root "$secrets_dir/galera_root_password"
-printf 'ssl\\n' >>/tmp/agent.cnf
-"$(program mariadb mysql)" --defaults-file=/tmp/agent.cnf --host=127.0.0.1 --protocol=tcp \\
+#: As commands log in over TCP.
+AGENT = f"""GALERA_TLS_CLIENTS=optional{ROOT_CLIENT} --ssl --host=127.0.0.1 --protocol=tcp \\
     -NBe "SHOW SESSION STATUS LIKE 'Ssl_cipher'"
 """
 #: The way in which a member polls its own server.
@@ -156,10 +154,10 @@ OURS = ["root", "galera_swarm_agent", "swarm_monitoring"]
 WITH_TLS = ["GALERA_TLS_CLIENTS=optional"]
 #: What the supervisor does while root is locked. It prints whether that succeeded.
 AS_AGENT = f"""cd /opt/galera-swarm && {PYTHON_VOLUME.target}/python -B -c '
-from galera_swarm.services.supervisor import provider, run_files, sql
-root, agent, *_ = sql.logins(run_files.first_line("/run/secrets/galera_root_password"), "")
+from galera_swarm.services.supervisor import provider, settings, sql
+root, agent, *_ = sql.logins(settings.first_line("/run/secrets/galera_root_password"), "")
 session = sql.Session("/run/mysqld/mysqld.sock", [root, agent], 20)
-print(provider.Provider(lambda: session).set(then=["DO 0"]))'"""
+print(provider.Provider(lambda: session, "").set(then=["DO 0"]))'"""
 
 
 def served_in_plain_text(members: Members, n: int) -> list[str]:

@@ -8,9 +8,11 @@ from typing import Any
 import pytest
 
 from components.galera.trial import trial_scripts
+from galera_swarm.settings.model.backup import Backup
 from providers.galera.running_members import member_run
 from providers.galera.trial import LABEL, NotTriedError, Verdict, tried_on
 from providers.ssh import Completed, Session
+from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import IMAGE, Members, docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600), pytest.mark.usefixtures("database_image")]
@@ -40,9 +42,11 @@ class Here(Session):
 
 
 def props(*lines: str, **settings: str) -> dict[str, Any]:
+    build_image(Backup().agent_image)
     return {
         "image": IMAGE,
-        "scripts": trial_scripts("mariadb"),
+        "scripts": trial_scripts(),
+        "python_image": Backup().agent_image,
         "my_cnf": "".join(f"{line}\n" for line in lines),
         "settings": {
             "GALERA_CLUSTER_NAME": "t",
