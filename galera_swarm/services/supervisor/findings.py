@@ -55,7 +55,7 @@ class BlockingDdl(NamedTuple):
 def tables_that_may_differ(session: Session, seconds: float = 5) -> list[Tables]:
     """Return the first few of each kind. Raises SqlError."""
     session.rows(
-        f"SET /*M! max_statement_time = {seconds} *//*!80000 max_execution_time = {seconds * 1000:.0f} */"
+        f"SET /*M! max_statement_time = {seconds:f} *//*!80000 max_execution_time = {seconds * 1000:.0f} */"
     )
     found = []
     for query in (_OTHER_ENGINES, _WITHOUT_KEY):

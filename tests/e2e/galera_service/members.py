@@ -75,13 +75,13 @@ def eventually(what: str, ask: Callable[[], bool], seconds: float = LIMIT_SECOND
 
 
 @contextlib.contextmanager
-def cut_off(container: str, match: str = "") -> Iterator[None]:
+def cut_off(container: str, match: str = "", target: str = "DROP") -> Iterator[None]:
     """Silently drops the packets of a container: all, or those that the iptables options match."""
     process = docker("inspect", "--format", "{{.State.Pid}}", container)
 
     def drop(action: str) -> None:
         for chain in ("INPUT", "OUTPUT"):
-            rule = f"nsenter --net=/proc/{process}/ns/net iptables -w {action} {chain} {match} -j DROP"
+            rule = f"nsenter --net=/proc/{process}/ns/net iptables -w {action} {chain} {match} -j {target}"
             subprocess.run(rule.split(), check=True, timeout=30)
 
     drop("-A")

@@ -16,6 +16,7 @@ from components.galera.python_volume import PYTHON_VOLUME
 from galera_swarm.cli.client.members import query
 from galera_swarm.cli.operations.shell import local_client, sql
 from galera_swarm.settings.model.backup import Backup
+from providers.member_login import ROOT_CLIENT
 from tests.e2e.alarms import Diary
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
@@ -32,8 +33,8 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 CROWDED = "/dev/shm/galera-swarm/crowded.cnf"
 _SUPERVISOR_PYTHON = f"cd /opt/galera-swarm && {PYTHON_VOLUME.target}/python -B"
 _CLOSE_OWN_SESSIONS = """
-from galera_swarm.services.supervisor import run_files, sessions, sql
-logins = sql.logins(run_files.first_line("/run/secrets/galera_root_password"), "")
+from galera_swarm.services.supervisor import sessions, settings, sql
+logins = sql.logins(settings.first_line("/run/secrets/galera_root_password"), "")
 session = sql.Session("/run/mysqld/mysqld.sock", logins, 30)
 sessions.close_between_transactions(session, "host LIKE '127.%:%'", is_urgent=False)
 """
@@ -98,12 +99,11 @@ def test_health_checks_status_and_scripts_get_in(member: Members) -> None:
         with plainly.open(f"http://{member.address(1)}:9200/", timeout=20) as answer:
             return bytes(answer.read())
 
-    scripts = "for part in member flavor server; do . /opt/galera-swarm/$part.sh; done"
     with exhausted(member, 1):
         eventually("a health check by SQL", lambda: health() == b"Synced\n")
         answer = query(FakeServer(member, 1), member.name(1), with_tables=True)
         assert (answer.state, answer.facts.get("mute")) == ("Synced", None)
-        assert member.inside(1, f"{scripts}; as_supervisor 'SELECT 7' 20") == "7"
+        assert member.inside(1, f"{ROOT_CLIENT} -NBe 'SELECT 7'") == "7"
         ended = member.inside(1, f"{_SUPERVISOR_PYTHON} -c {shlex.quote(_CLOSE_OWN_SESSIONS)}")
         assert ended == "", "a drain must get in, and must not wait for the member's own sessions"
 

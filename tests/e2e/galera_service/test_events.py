@@ -4,11 +4,13 @@ import itertools
 import time
 from collections.abc import Iterator
 from datetime import datetime
+from types import SimpleNamespace
 
 import pytest
 
+from galera_swarm.services.supervisor.findings import tables_that_may_differ
 from tests.e2e.galera_service.conftest import closed_at_the_end
-from tests.e2e.galera_service.members import NOTES, RUN_DIR, Members, docker, eventually
+from tests.e2e.galera_service.members import NOTES, Members, docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -104,13 +106,17 @@ def test_a_statement_on_another_member_takes_effect(members: Members) -> None:
 
 
 def test_the_events_outlast_the_runners_supervisor(members: Members) -> None:
-    job = f"cat {RUN_DIR}/job-run_supervisor"
-    before = members.inside(1, job)
-    members.inside(1, f"kill -KILL {before}")
-    eventually("a new supervisor", lambda: members.inside(1, job) != before)
+    """Its member restarts, so the next one runs them. Later tests need the first as the oldest again."""
+    members.signal_supervisor(1)
+    eventually("its restart", lambda: "The supervisor has died" in members.evidence(1))
+    goes_on(members, 2)
+    members.synced(1, 2, 3)
+    assert not any("manually" in members.evidence(n) for n in (1, 2, 3))
+    for n in (2, 3):
+        members.stop(n)
+        members.start(n)
+        members.synced(1, 2, 3)
     goes_on(members, 1)
-    assert runners(members, 1) == ["galera-1"]
-    assert "manually" not in members.evidence(1)
 
 
 def test_the_next_member_goes_on_when_one_stops_dies_or_is_cut_off(members: Members) -> None:
@@ -192,9 +198,19 @@ def test_tables_that_differ_are_named(members: Members) -> None:
     members.sql(1, "CREATE DATABASE shop")
     with members.unrestricted(1, 2, 3):
         members.sql(1, "CREATE TABLE shop.`l'og` (id INT PRIMARY KEY, v INT) ENGINE=MyISAM")
-    tables = [members.inside(n, "/opt/galera-swarm/tables") for n in (1, 2, 3)]
-    assert sorted(tables) == ["", "", "engine\t1\tshop.l'og\tMyISAM\nkey\t1\tjobs.run\t-"]
-    without_delay = "sed 's/_time = 5 /_time = 0.00001 /' /opt/galera-swarm/tables | bash"
-    assert any("late\t0" in members.inside(n, without_delay) for n in (1, 2, 3))
+
+    def tables() -> list[list]:
+        return sorted(members.ask(n, "status", with_tables=True)["tables"] for n in (1, 2, 3))
+
+    assert tables() == [[], [], [["engine", 1, "shop.l'og", "MyISAM"], ["key", 1, "jobs.run", "-"]]]
+    with members.connection(1) as connection:
+        hasty = SimpleNamespace(rows=lambda statement: values_of(connection, statement))
+        assert ("late", 0, "-", "-") in tables_that_may_differ(hasty, 0.00001)
     members.sql(1, "ALTER TABLE shop.`l'og` ENGINE=InnoDB")
-    assert not any("MyISAM" in members.inside(n, "/opt/galera-swarm/tables") for n in (1, 2, 3))
+    assert "MyISAM" not in str(tables())
+
+
+def values_of(connection, statement):
+    with connection.cursor() as cursor:
+        cursor.execute(statement)
+        return cursor.fetchall()

@@ -27,7 +27,6 @@ from tests.e2e.galera_service.script_versions import released
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 EVICTED, SUSPECTED, INSTALL_TIMEOUT = "galera-swarm: Evicted", "suspecting node", "install timer expired"
-HOLDERS = "grep -las '/opt/galera-swarm/answe[r]' /proc/[0-9]*/cmdline | cut -d / -f 3"
 
 
 @pytest.fixture(
@@ -147,8 +146,12 @@ def test_a_silent_member_gets_the_whole_timeout(cluster: Members, silence: str) 
 def test_lifelines_that_close_while_the_server_runs_evict_nobody(cluster: Members) -> None:
     view = cluster.status(1)["wsrep_cluster_conf_id"]
     with surviving(cluster, 1, 2) as logged:
-        cluster.inside(3, f"kill -KILL $({HOLDERS})")
-        eventually("a closed lifeline", lambda: cluster.lifelines(1) < 2)
+        with cut_off(
+            cluster.name(3),
+            "-p tcp --dport 4569 ! -s " + cluster.address(3),
+            "REJECT --reject-with tcp-reset",
+        ):
+            eventually("a closed lifeline", lambda: cluster.lifelines(1) < 2)
         cluster.await_lifelines(1, 2, 3)
     assert EVICTED not in logged(1) + logged(2)
     assert cluster.status(1)["wsrep_cluster_conf_id"] == view

@@ -21,16 +21,15 @@ from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.fake_ssh import FakeServer, fake_stack
 from tests.e2e.galera_service.members import RUN_DIR, Members, cut_off, eventually
 from tests.e2e.galera_service.script_versions import released
-from tests.member_scripts import program_dir
 from tests.e2e.galera_service.stalls import health
 from tests.e2e.releases import OLDEST_TO_UPDATE
+from tests.member_scripts import program_dir
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 IMAGE = "mariadb:11.8"
 FENCE: Fence = {"token": "0123abcd", "before": {}}
 ROLES = "SELECT COUNT(*) FROM mysql.user WHERE is_role = 'Y' AND User <> 'PUBLIC'"
-SUPERVISOR = f"$(cat {RUN_DIR}/job-run_supervisor)"
 MARKED = "SELECT GROUP_CONCAT(User ORDER BY User) FROM mysql.db WHERE Db = 'galera-swarm-demoted'"
 
 
@@ -185,7 +184,13 @@ def test_a_standby_stops_its_replica_without_quorum(pair: Members) -> None:
 def test_new_supervisors_close_and_open_a_single_writer(pair: Members) -> None:
     def signal(name: str) -> None:
         for n in (1, 2):
-            pair.inside(n, f"kill -{name} {SUPERVISOR}")
+            pair.signal_supervisor(n, name)
+
+    def await_restarts(count: int) -> None:
+        eventually(
+            "restarts", lambda: all(pair.evidence(n).count("supervisor has died") == count for n in (1, 2))
+        )
+        pair.synced(1, 2)
 
     def writable() -> list[int]:
         query = "SELECT CONCAT(@@read_only) IN ('0', 'OFF')"
@@ -202,14 +207,16 @@ def test_new_supervisors_close_and_open_a_single_writer(pair: Members) -> None:
         with pytest.raises(SqlError, check=lambda error: error.is_disconnect):
             privileged.rows("INSERT INTO shop.orders VALUES ()")
     signal("KILL")
+    await_restarts(1)
     assert_only_agents_write(pair)
     eventually("new supervisors", lambda: all(health(pair.address(n)) == 200 for n in (1, 2)))
     assert writable() == []
     signal("STOP")
     lower_fence(FENCE, login(pair, "standby"))
     signal("KILL")
+    await_restarts(2)
     assert_opens(pair)
-    assert writable() == [1]
+    assert len(writable()) == 1
 
 
 def test_the_role_that_a_cutover_has_left_is_dropped_even_without_a_binary_log(pair: Members) -> None:

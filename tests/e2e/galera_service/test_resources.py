@@ -32,12 +32,7 @@ def members(cluster: Members) -> Iterator[Members]:
         yield cluster
         print(f"Synced after {cluster.synced(*NUMBERS):.0f} s")
         eventually("a good health check", lambda: health(cluster.address(2)) == 200)
-        eventually("all jobs", lambda: all_jobs_run(cluster))
     ledger.verify(*NUMBERS)
-
-
-def all_jobs_run(members: Members) -> bool:
-    return not members.inside(2, f"for pid in $(cat {RUN_DIR}/job-*); do kill -0 $pid || echo $pid; done")
 
 
 @contextmanager
@@ -52,14 +47,16 @@ def await_report(members: Members, lacking: str) -> None:
     print(f"reported after {eventually('the report', lambda: text in members.evidence(2)):.0f} s")
 
 
-def test_jobs_that_die_are_replaced_without_a_restart(members: Members) -> None:
-    view = members.status(2)["wsrep_cluster_conf_id"]
-    members.inside(2, f"kill -KILL $(cat {RUN_DIR}/job-{{run_supervisor,watch_server}})")
-    eventually("new jobs", lambda: all_jobs_run(members))
-    members.sql(2, "SET GLOBAL read_only = ON")
-    eventually("a new poll", lambda: "read only" in members.inside(2, f"cat {RUN_DIR}/serves"))
-    members.sql(2, "SET GLOBAL read_only = OFF")
-    assert members.status(2)["wsrep_cluster_conf_id"] == view
+@pytest.mark.parametrize("signal", ["KILL", "STOP"])
+def test_a_supervisor_that_dies_or_hangs_restarts_its_member(members: Members, signal: str) -> None:
+    """It does so in the same container. The only peer loses quorum, so both go through an election."""
+    server = f"cat {RUN_DIR}/server_pid"
+    before, restarts = members.inside(2, server), members.evidence(2).count("restarting this member")
+    members.signal_supervisor(2, signal)
+    eventually("the restart", lambda: members.evidence(2).count("restarting this member") > restarts, 40)
+    members.synced(*NUMBERS)
+    assert members.inside(2, server) != before
+    assert not members.inside(2, f"ls -d /proc/{before}", check=False)
 
 
 def test_no_processes(members: Members) -> None:

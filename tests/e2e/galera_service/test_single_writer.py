@@ -15,7 +15,7 @@ from galera_swarm.settings.writers import WRITERS_VARIABLE
 from providers.galera.sql import rows
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.balancers import Balancers
-from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, RUN_DIR, Members, cut_off, docker, eventually
+from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, cut_off, docker, eventually
 from tests.e2e.galera_service.stalls import health
 from tests.e2e.ledger import Endpoint, connect
 
@@ -24,7 +24,6 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 ALL = (1, 2, 3)
 READ_ONLY, READ_ONLY_SESSION, NOT_REPLICATED = 1290, 1792, 4165
 COM_RESET_CONNECTION = 0x1F
-SUPERVISOR = f"$(cat {RUN_DIR}/job-run_supervisor)"
 OBJECTS = """SELECT name, body FROM mysql.proc WHERE db = 'app' UNION ALL SELECT name, body FROM mysql.event
     UNION ALL SELECT table_name, '' FROM information_schema.tables WHERE table_schema = 'app'
     UNION ALL SELECT User, JSON_VALUE(Priv, '$.authentication_string') FROM mysql.global_priv ORDER BY 1, 2"""
@@ -324,19 +323,15 @@ def test_members_that_cannot_ask_the_writer_do_not_replace_it(members: Members, 
         eventually("20 s with one writer", has_stayed_alone)
 
 
-def test_a_supervisor_that_dies_is_replaced_without_a_handover(
+def test_a_writer_whose_supervisor_dies_stops_serving_and_returns(
     cluster: Balancers, members: Members, writer: int
 ) -> None:
-    handovers, before = (
-        members.evidence(writer).count("hands the writer"),
-        members.inside(writer, f"echo {SUPERVISOR}"),
-    )
-    with session(own_port(members, writer)) as client:
-        members.inside(writer, f"kill -KILL {SUPERVISOR}")
-        eventually("a new supervisor", lambda: members.inside(writer, f"echo {SUPERVISOR}") != before)
-        eventually("its answer", lambda: health(members.address(writer), "/writer") == 200)
-        assert writes(client)
-    assert (members.evidence(writer).count("hands the writer"), accepting(members)) == (handovers, [writer])
+    with closing(session(own_port(members, writer))) as client:
+        members.signal_supervisor(writer)
+        eventually("the end of its sessions", lambda: not is_alive(client), 5)
+    eventually("another writer", lambda: len(accepting(members, *others(writer))) == 1)
+    members.synced(*ALL)
+    assert len(accepting(members)) == 1
 
 
 @pytest.mark.parametrize("is_supervised", [True, False])
@@ -347,7 +342,7 @@ def test_a_writer_that_returns_from_a_partition_is_read_only(
     peers = ",".join(map(members.address, others(writer)))
     with closing(session(own_port(members, writer))) as client:
         if not is_supervised:
-            members.inside(writer, f"kill -STOP {SUPERVISOR}")
+            members.signal_supervisor(writer, "STOP")
         try:
             with cut_off(members.name(writer), f"-s {peers}"):
                 eventually("another writer", lambda: len(accepting(members, *others(writer))) == 1)
@@ -356,11 +351,11 @@ def test_a_writer_that_returns_from_a_partition_is_read_only(
 
             eventually("its return", lambda: members.is_synced(writer, 3))
             if not is_supervised:
-                assert "could not be made read-only" in members.evidence(writer)
+                assert "The supervisor has died or hangs" in members.evidence(writer)
                 assert not is_alive(client)
                 assert accepting(members, writer) == []
         finally:
-            members.inside(writer, f"kill -CONT {SUPERVISOR}")
+            members.signal_supervisor(writer, "CONT")
     eventually("one writer", lambda: len(accepting(members)) == 1)
 
 

@@ -198,7 +198,7 @@ def test_a_members_poller_reconnects_without_a_new_client(balancers: Balancers) 
     sessions: dict[str, set[int]] = {}
 
     def one_client_had_several() -> bool:
-        client = members.inside(number, "cat /dev/shm/galera-swarm/job-run_supervisor")
+        client = members.supervisor(number)
         if session := polling_session(members, number):
             sessions.setdefault(client, set()).add(session)
         return len(sessions.get(client, ())) > 2  # the client may have changed between the two questions

@@ -131,11 +131,11 @@ def test_certificates_of_equal_members_have_expired(
 def test_a_killed_container_is_evicted_before_it_is_suspected(cluster: Cluster) -> None:
     """Its address on the overlay network goes with it, so its Galera port is silent instead of closed."""
     *survivors, victim = cluster.members
-    list_files = "docker exec $(docker ps -q --filter {}) ls " + RUN_DIR
+    list_files = "docker exec $(docker ps -q --filter {}) cat " + f"{RUN_DIR}/lifelines || :"
 
     def have_lifelines() -> bool:
         listings = (cluster.on(member, list_files.format(of_service(member))) for member in survivors)
-        return all(listing.count("lifeline-") == 2 for listing in listings)
+        return all(len(listing.split()) == 2 for listing in listings)
 
     def logged(words: str) -> int:
         return sum(cluster.log(member).count(words) for member in survivors)
