@@ -20,17 +20,19 @@ _WITHOUT_KEY = """SELECT 'key', COUNT(*) OVER (), CONCAT(
             WHERE c.table_id = t.table_id AND c.name = 'next_not_cached_value') LIMIT 5"""
 _TIMED_OUT = (1969, 3024)
 #: This leaves out a statement that waits for its turn or for a lock, one on a temporary table, and CREATE
-#: TABLE ... SELECT (a transaction). It also leaves out the definition of an event, whose schedule is evaluated
-#: before its turn, or of a procedure, which is how a running event appears. The text is cut before its first
-#: string or comment.
-_RUNNING_DDL = r"""SELECT user = 'system user', time, LEFT(REGEXP_REPLACE(text, ' ?([''"]| /[*]).*', ' ...'), 200) FROM (
+#: TABLE ... SELECT (a transaction). It also leaves out the definition of an event, whose schedule is
+#: evaluated before its turn, or of a procedure, which is how a running event appears. The text is cut before
+#: its first string or comment.
+_RUNNING_DDL = r"""SELECT user = 'system user', time,
+    LEFT(REGEXP_REPLACE(text, ' ?([''"]| /[*]).*', ' ...'), 200) FROM (
         SELECT user, time, TRIM(REGEXP_REPLACE(REGEXP_REPLACE(LEFT(info, 4000),
             '(?s)^([[:space:]]|/[*][^!M].*?[*]/|(--|#)[^\n]*)*(SET STATEMENT .*? FOR )?', ''),
             '[[:space:][:cntrl:]]+', ' ')) AS text
         FROM information_schema.processlist
         WHERE time >= 5 AND COALESCE(state, '') NOT REGEXP 'isolation|^Waiting for .*lock') running
     WHERE text REGEXP '^(ALTER|CREATE|DROP|RENAME|TRUNCATE|OPTIMIZE|REPAIR|ANALYZE TABLE) '
-        AND text NOT REGEXP '^(CREATE|DROP) (OR REPLACE )?TEMPORARY |^CREATE (OR REPLACE )?TABLE .*[ ()]SELECT '
+        AND text NOT REGEXP '^(CREATE|DROP) (OR REPLACE )?TEMPORARY '
+        AND text NOT REGEXP '^CREATE (OR REPLACE )?TABLE .*[ ()]SELECT '
         AND (user = 'system user'
             OR text NOT REGEXP '^(CREATE|ALTER) (OR REPLACE )?(DEFINER ?= ?[^ ]+ )?(EVENT|PROCEDURE) ')
     ORDER BY time DESC"""

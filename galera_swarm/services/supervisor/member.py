@@ -16,7 +16,7 @@ NO_ANSWER = "no answer over SQL"
 #: A member's state, as it reports it to its peers (data/own_answer.py).
 Answer = Mapping[str, str]
 #: `failed`: it cannot recover its position. `parked`: it runs no server, and takes part in elections.
-#: `birth`: it creates the cluster. `nonprimary`: its server has been in a Primary component, and no longer is.
+#: `birth`: it creates the cluster. `nonprimary`: its server was in a Primary component, and no longer is.
 Phase = Literal[
     "recovering", "failed", "parked", "birth", "joining", "bootstrapping", "primary", "nonprimary", "stopping"
 ]

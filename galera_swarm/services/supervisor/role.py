@@ -148,7 +148,7 @@ class WriterRole:
         return SOON
 
     def _enter(self, stage: Stage) -> None:
-        """The state comes first, since notifications must know of a reservation before another member does."""
+        """The state comes first, since notifications must know of a reservation before a peer does."""
         if stage is not self.stage:
             self._state.has_reserved = stage in (Stage.RESERVED, Stage.WRITER)
             self._state.is_writer = stage is Stage.WRITER
@@ -189,7 +189,7 @@ class WriterRole:
             self._read_only_due = self._clock() + _READ_ONLY_SECONDS
 
     def _fence(self) -> None:
-        """The others may have another writer by now. The server waits in its notification until this is done."""
+        """The others may have another writer by now. The server's notification waits for this."""
         if self._refuses_writes():
             self._begin_handover()
             self._state.has_lost_quorum = False

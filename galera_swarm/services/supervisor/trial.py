@@ -53,7 +53,7 @@ _FACTS = "SELECT @@lower_case_table_names; SHOW GLOBAL STATUS LIKE 'wsrep_provid
 
 
 def extract_errors(log: str, *, has_failed: bool) -> list[str]:
-    """Leave out follow-on errors. Not every fatal condition is logged as an error, so the last line counts."""
+    """Leave out follow-on errors. Not every fatal condition is an error, so the last line may count."""
     lines = (line for line in log.split("\n") if line and "[Note]" not in line and "[System]" not in line)
     messages = [found.groups() for found in map(_MESSAGE.fullmatch, lines) if found]
     messages = [
@@ -69,7 +69,7 @@ def _kind_of(errors: Sequence[str]) -> str:
 
 @dataclass
 class Trial:
-    """lines: of the user's file. data_options: GALERA_TRIAL_DATA. seconds: for one start on a busy machine."""
+    """lines: of the user's file. data_options: GALERA_TRIAL_DATA. seconds: for one start."""
 
     flavor: Flavor
     lines: Sequence[bytes]

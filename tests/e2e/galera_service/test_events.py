@@ -105,20 +105,6 @@ def test_a_statement_on_another_member_takes_effect(members: Members) -> None:
     members.sql(2, "DROP EVENT jobs.made")
 
 
-def test_the_events_outlast_the_runners_supervisor(members: Members) -> None:
-    """Its member restarts, so the next one runs them. Later tests need the first as the oldest again."""
-    members.signal_supervisor(1)
-    eventually("its restart", lambda: "The supervisor has died" in members.evidence(1))
-    goes_on(members, 2)
-    members.synced(1, 2, 3)
-    assert not any("manually" in members.evidence(n) for n in (1, 2, 3))
-    for n in (2, 3):
-        members.stop(n)
-        members.start(n)
-        members.synced(1, 2, 3)
-    goes_on(members, 1)
-
-
 def test_the_next_member_goes_on_when_one_stops_dies_or_is_cut_off(members: Members) -> None:
     members.sql(
         1,
@@ -214,3 +200,12 @@ def values_of(connection, statement):
     with connection.cursor() as cursor:
         cursor.execute(statement)
         return cursor.fetchall()
+
+
+def test_the_events_outlast_the_runners_supervisor(members: Members) -> None:
+    (runner,) = (n for n in (1, 2, 3) if members.sql(n, "SELECT @@event_scheduler") == (("ON",),))
+    members.signal_supervisor(runner)
+    eventually("its restart", lambda: "The supervisor has died" in members.evidence(runner))
+    members.synced(1, 2, 3)
+    goes_on(members, runner)
+    assert runs(members, runner, "dumped")[-1][0] != f"galera-{runner}"

@@ -27,6 +27,8 @@ from tests.e2e.galera_service.script_versions import released
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 EVICTED, SUSPECTED, INSTALL_TIMEOUT = "galera-swarm: Evicted", "suspecting node", "install timer expired"
+#: Lists the open connections to the port 4569 of this container.
+HELD = "grep ':11D9 [0-9A-F:]* 01 ' /proc/net/tcp"
 
 
 @pytest.fixture(
@@ -183,7 +185,9 @@ def test_a_joiner_that_dies_during_its_sst_is_evicted(cluster: Members) -> None:
         cluster.wipe(3)
         cluster.start(3)
         with cut_off(cluster.name(3), "-p tcp --dport 4444"):
-            eventually("lifelines to the joiner", lambda: len(cluster.inside(3, HOLDERS).split()) >= 5)
+            eventually(
+                "lifelines to the joiner", lambda: len(cluster.inside(3, HELD, False).splitlines()) >= 2
+            )
             await_logged(logged, "DONOR", 1, 2)
             cluster.kill(3)
         cluster.synced(1, 2)

@@ -42,7 +42,8 @@ def require_complete_zstd_dump(path: Path) -> None:
         if re.search(rb"-- (MySQL|MariaDB) dump ", first):
             end = b"".join([first, *deque(iter(lambda: text_of(reader).read(262144), b""), maxlen=2)])
             if b"-- Dump completed" not in end[-262144:]:
-                message = f'the init script {path.name} is a truncated dump, without the last line "-- Dump completed"'
+                lack = 'without the last line "-- Dump completed"'
+                message = f"the init script {path.name} is a truncated dump, {lack}"
                 raise SetupError(message)
 
 

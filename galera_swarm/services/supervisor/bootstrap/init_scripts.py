@@ -24,7 +24,8 @@ from galera_swarm.services.supervisor.volume import Volume, disk_usage
 #: A script may run for this long without visible progress. Only tests set the variable.
 _IDLE_SECONDS = int(os.environ.get("script_idle_timeout", "600"))  # noqa: SIM112
 #: An engine that the user's wsrep_mode replicates stays.
-_UNREPLICATED = """SELECT CONCAT('`', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`')
+_UNREPLICATED = """SELECT
+    CONCAT('`', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`')
     FROM information_schema.tables WHERE engine IN ('MyISAM', 'Aria', 'MEMORY', 'CSV', 'ARCHIVE')
     AND BINARY table_schema NOT IN ('mysql', 'sys', 'information_schema')
     /*M!100600 AND NOT FIND_IN_SET(CONCAT('REPLICATE_', engine), @@global.wsrep_mode) */"""
@@ -57,7 +58,7 @@ class InitScripts:
         finally:
             is_stopped = self._setup.stop()
         if not is_stopped:
-            raise self._setup.failure("the server exited during the init scripts", self._setup.log)
+            self._setup.fail("the server exited during the init scripts", self._setup.log)
         self._remove_sourceless_replication()
         # The Pulumi program creates these accounts later.
         accounts = (line.split(maxsplit=1) for line in self._volume.lines("birth/accounts") if line)
@@ -66,7 +67,7 @@ class InitScripts:
         )
 
     def _find(self) -> list[Path]:
-        """Those that were delivered are linked into the image's directory, where scripts may look for them."""
+        """Delivered ones are linked into the image's directory, where scripts may look for them."""
         of_image = self._flavor.paths.init_scripts
         delivered = sorted(self._volume.keep.glob("birth/initdb.d/[!.]*"))
         own = sorted(path for path in of_image.glob("[!.]*") if path.is_file() and not path.is_symlink())
@@ -90,7 +91,7 @@ class InitScripts:
         if self._setup.answers():
             return
         if not self._setup.stop():
-            raise self._setup.failure("the server exited during the init scripts", self._setup.log)
+            self._setup.fail("the server exited during the init scripts", self._setup.log)
         self._recreate_accounts()
         self._setup.start(self._directory, self._password)
 
@@ -107,13 +108,15 @@ class InitScripts:
         for table in filter(None, tables.split("\n")):
             say(f"Initial bootstrap: converting {table} to InnoDB")
             self._setup.sql(
-                f"SET sql_mode = 'ALLOW_INVALID_DATES'; ALTER TABLE {table} ENGINE = InnoDB ROW_FORMAT = DYNAMIC",
+                "SET sql_mode = 'ALLOW_INVALID_DATES';"
+                f" ALTER TABLE {table} ENGINE = InnoDB ROW_FORMAT = DYNAMIC",
                 *_PLAIN_OUTPUT,
-                failing=f"Galera replicates only InnoDB, and the init scripts' table {table} cannot be converted",
+                failing="Galera replicates only InnoDB,"
+                f" and the init scripts' table {table} cannot be converted",
             )
 
     def _remove_sourceless_replication(self) -> None:
-        """A dump may set a position (--master-data). It is kept only with a host, which is the fourth line."""
+        """A dump may set a position (--master-data). It is kept only with a host, on the fourth line."""
         source = self._directory / "master.info"
         if source.exists() and not any(source.read_bytes().split(b"\n")[3:4]):
             for pattern in ("master.info", "multi-master.info", "relay-log.info", "*-relay-bin.*"):
@@ -133,7 +136,7 @@ class InitScripts:
                 say(f"Initial bootstrap: skipping {script.name}, which is neither SQL nor a shell script")
                 is_done = True
         if not is_done:
-            raise self._setup.failure(f"the init script {script.name} failed", self._output)
+            self._setup.fail(f"the init script {script.name} failed", self._output)
         self._output.unlink()
 
     def _start(self, command: list[str], output: IO[bytes], **variables: str) -> "subprocess.Popen[bytes]":

@@ -4,7 +4,7 @@ That is a token which the Pulumi resource ClusterBirth writes into one member's 
 a separate directory, with accounts and init scripts, and then moved into place. After a kill at any point,
 the next start begins again or continues. The volume holds these entries:
 
-birth/        the input: the permit, and the init scripts with their settings (providers/galera/birth_offer.py)
+birth/        the input: the permit, the init scripts and their settings (providers/galera/birth_offer.py)
 refused/      the same after a failure, without the scripts and with a file `reason`
 newborn.tmp/  being built; a restart discards it
 newborn/      complete, being moved into place

@@ -24,7 +24,7 @@ def _links(zones: Path) -> list[tuple[str, str]]:
 
 
 def link_former_names(zones: Path) -> None:
-    """Newer images list names such as US/Eastern, but have no files for them, from which to load the tables."""
+    """Newer images list names such as US/Eastern, but lack their files, from which the tables are loaded."""
     for target, name in ((zones / target, zones / name) for target, name in _links(zones)):
         if target.exists() and not name.exists():
             with suppress(OSError):
@@ -55,7 +55,7 @@ class TimeZones:
     sql: Callable[[str], str]
 
     def ensure(self) -> None:
-        """Clusters of earlier releases have none. A partial load cannot be rolled back, so a file marks it."""
+        """Old clusters have none. A partial load cannot be rolled back, so a file marks it."""
         if not self.volume.has("zones") and (names := self._column("Name")):
             self._update(set(names))
         elif statements := self.statements():

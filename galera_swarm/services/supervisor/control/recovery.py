@@ -1,4 +1,4 @@
-"""Carries out the operator's decisions: `discard`, `force-bootstrap`, `promote`, `resync` and `acknowledge`."""
+"""Carries out the commands `discard`, `force-bootstrap`, `promote`, `resync` and `acknowledge`."""
 
 import re
 import threading
@@ -87,7 +87,7 @@ class Operator:
         raise RefusedError(message)
 
     def promote(self, root_password: str = "") -> None:
-        """Make this member's component Primary. During a rotation, the server has another password than ours."""
+        """Make this member's component Primary. During a rotation, root's password may not be ours."""
         _require(self._promoting.acquire(blocking=False), "another promotion of this member is under way")
         try:
             phase = self.state.phase()
@@ -146,7 +146,8 @@ class Operator:
             self.resync(donor)
         else:
             say(
-                f"This member differs from {donor}, and is not resynced because it has no room to keep its old data"
+                f"This member differs from {donor}, and is not resynced"
+                " because it has no room to keep its old data"
             )
 
     def transfers(self) -> Reply:

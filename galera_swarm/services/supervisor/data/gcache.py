@@ -3,6 +3,7 @@
 import os
 import re
 from contextlib import suppress
+from pathlib import Path
 
 from galera_swarm.services.supervisor.data.grastate import write_grastate
 from galera_swarm.services.supervisor.log import say
@@ -47,7 +48,10 @@ def avoid_if_damaged(state: State, start_position: str) -> None:
         if volume.read("ist-failed") == (start_position or "-"):  # It is the second failure there.
             write_grastate(volume)
         volume.write("ist-failed", start_position or "-")
-    elif not state.steps_down and lines_with(log, "Found saved state"):
-        if not lines_with(log, "Passing config to GCS"):
-            say("The server failed while it opened its gcache; deleting galera.cache")
-            volume.remove(GCACHE)
+    elif not state.steps_down and _has_failed_while_opening(log):
+        say("The server failed while it opened its gcache; deleting galera.cache")
+        volume.remove(GCACHE)
+
+
+def _has_failed_while_opening(log: Path) -> bool:
+    return bool(lines_with(log, "Found saved state")) and not lines_with(log, "Passing config to GCS")

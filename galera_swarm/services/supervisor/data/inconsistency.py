@@ -16,7 +16,8 @@ from galera_swarm.services.supervisor.volume import MARK
 #: the thread, since the log also quotes statements, which can span lines.
 _VERDICT = re.compile(
     r"[0-9][-0-9:.TZ+ ]*\[ERROR\][^:]*[]:] (Inconsistency detected|Vote 0 .* is inconsistent"
-    r"|Failed to (vote on|apply write set)|Got negative vote|Node consistency compromi|[^ ]* ?Reversing history)"
+    r"|Failed to (vote on|apply write set)|Got negative vote|Node consistency compromi"
+    r"|[^ ]* ?Reversing history)"
 )
 #: This is from wsrep_applier.cc.
 _APPLY_FAILED = re.compile(r" apply failed: -?[0-9]+, seqno ([0-9]+)$")
@@ -74,8 +75,8 @@ def record_lost_vote(state: State, kept: KeptData) -> None:
     statement = statement_at(state.volume.data / "galera.cache", int(found[1]))
     with suppress(OSError):  # The mark still keeps the data from being used or overwritten.
         kept.record_event(found[0], votes, statement)
-    text = f"Voted out of the cluster as inconsistent at {found[0]} ({votes}): {statement or 'statement unknown'}"
-    Reports(state).report("voted-out", text)
+    text = f"Voted out of the cluster as inconsistent at {found[0]} ({votes})"
+    Reports(state).report("voted-out", f"{text}: {statement or 'statement unknown'}")
 
 
 def votes_on(position: str, own_name: str, lines: list[str]) -> str:

@@ -167,5 +167,6 @@ class KeptData:
                 with suppress(OSError):
                     volume.write(f"{record}/not-kept", "the volume had no room for a second copy")
                 say(
-                    "The volume has no room to keep the old data; the SST overwrites it, as the operator asked"
+                    "The volume has no room to keep the old data;"
+                    " the SST overwrites it, as the operator asked"
                 )

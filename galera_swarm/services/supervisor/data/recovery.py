@@ -166,7 +166,7 @@ class Recovery:
         return True
 
     def _copied_table_flaw(self, older_files: Sequence[Path]) -> Flaw:
-        """CREATE TABLE ... SELECT writes no undo log on the client's member, so no position is recorded there.
+        """CREATE TABLE ... SELECT writes no undo log on the client's member, so it records no position there.
 
         The other members commit the table before its rows. Galera does not treat it as DDL, so its definition
         is newer than grastate.dat. A temporary server looks for a row in the newest such table.

@@ -49,7 +49,7 @@ def _buffers(file: int, seqno: int) -> Iterator[tuple[bytes, int]]:
 
 
 def _statements(buffer: bytes, size: int) -> Iterator[bytes]:
-    """The events follow the keys. Their header has 19 bytes: time, type, server id, length, position, flags."""
+    """Events follow the keys. A header has 19 bytes: time, type, server id, length, position and flags."""
     at, now = 24, time.time()
     while at + 32 < len(buffer):
         written, kind, length = struct.unpack_from("<IB4xI", buffer, at)
@@ -71,6 +71,6 @@ def _statement(kind: int, event: bytes) -> bytes | None:
 
 
 def without_literals(sql: bytes) -> bytes:
-    """Put `?` for strings, hex values and long numbers, since the text ends up in logs, metrics and alerts."""
+    """Put `?` for strings, hex values and long numbers, since the text ends up in logs and alerts."""
     sql = _LITERAL.sub(lambda found: found[1] or (b" " if found[2] else b"?"), _CREDENTIAL.sub(rb"\1 ?", sql))
     return re.sub(rb"[\x00-\x20\x7f]+", b" ", sql).strip(b" ")

@@ -90,7 +90,8 @@ class EtcdDiscovery(Discovery):
             if self._silent_at is None or time.monotonic() - self._silent_at >= 30:
                 self._silent_at, endpoints = time.monotonic(), ", ".join(self._settings.etcd)
                 say(
-                    f"etcd does not answer ({endpoints}): until it does, this member can join but not bootstrap"
+                    f"etcd does not answer ({endpoints}):"
+                    " until it does, this member can join but not bootstrap"
                 )
         else:
             self._silent_at = None
@@ -133,7 +134,8 @@ class EtcdDiscovery(Discovery):
         with suppress(EtcdError):
             if (recorded := self._etcd.value(f"{self._root}/uuid")) not in ("", uuid):
                 return _veto(
-                    f"the Primary component has the UUID {uuid}, but this cluster was created with {recorded}",
+                    f"the Primary component has the UUID {uuid},"
+                    f" but this cluster was created with {recorded}",
                     f"you stop the wrong cluster, or correct {self._root}/uuid in etcd",
                 )
         return None

@@ -6,7 +6,7 @@ from galera_swarm.services.supervisor.network import Resolver
 
 
 class Discovery:
-    """There is no registry outside the cluster, so every claim is allowed (`Claims` in election/rounds.py)."""
+    """Without a registry outside the cluster, every claim is allowed (`Claims` in election/rounds.py)."""
 
     def __init__(self, name: str) -> None:
         self.resolver = Resolver(name)

@@ -48,7 +48,8 @@ def park_without_last_view(table: Table, required: Required) -> Verdict | None:
         "park",
         "no-last-view",
         "no reachable member knows the last Primary view, so any member may hold newer transactions",
-        f"a member that knows it answers, a member becomes Primary, or `galera-swarm force-bootstrap` {forces}",
+        "a member that knows it answers, a member becomes Primary,"
+        f" or `galera-swarm force-bootstrap` {forces}",
     )
 
 
@@ -74,7 +75,8 @@ def park_for_unknown_positions(table: Table, required: Required) -> Verdict | No
                 "park",
                 "peer-recovery-failed",
                 f"{name} was in the last Primary view, and cannot recover its position",
-                f"{name} recovers, a member becomes Primary, or you give up its data with `galera-swarm discard`",
+                f"{name} recovers, a member becomes Primary,"
+                " or you give up its data with `galera-swarm discard`",
                 view=required.view,
             )
     return None

@@ -133,7 +133,7 @@ class Election:
         return replace(again, verdict=veto or held.verdict)
 
     def _still_holds(self, again: Round, attempt: str) -> bool:
-        """The verdict and the voters must be unchanged, and each voter must show its vote for this attempt."""
+        """The verdict and the voters must be unchanged, and each must show its vote for this attempt."""
         table = table_for(self.state.name, self.own, again.answers)
         if table.name not in table.by_name:
             return False
@@ -148,7 +148,7 @@ class Election:
         return f"{self.state.name}/{self.state.epoch}/{attempt}"
 
     async def _collect_votes(self, held: Round, attempt: str, waited: float) -> str:
-        """Return nothing if this member holds all votes and its own. Otherwise it holds none, and says why."""
+        """Return nothing if this member holds all votes and its own. Otherwise, release them and say why."""
         match self.ballot.grant(self._vote(attempt), self.state.epoch):
             case "unwritable":
                 return f"it cannot write its own vote to its volume{self.state.volume.room_left()}"

@@ -16,6 +16,10 @@ SCHEMA_CHANGE_RANKS = {
 }
 
 
+def _discard(standing: Standing) -> str:
+    return f"`galera-swarm discard` (discard {standing.data.uuid})"
+
+
 def _copies(table: Table) -> list[Standing]:
     """Return the members whose data counts."""
     return [each for each in table.all if table.has_cluster_data(each) and not table.is_superseded(each)]
@@ -39,7 +43,7 @@ def park_for_diverged_members(table: Table, required: Required) -> Verdict | Non
                 "diverged",
                 f"{each.member} at {each.data.position} and {other.member} at {other.data.position}"
                 " have diverged",
-                f"you choose one, and delete the other with `galera-swarm discard` (discard {each.data.uuid})",
+                f"you choose one, and delete the other with {_discard(each)}",
                 view=required.view,
             )
     return None
@@ -54,7 +58,8 @@ def elect_highest_position(table: Table, required: Required) -> Verdict:
             "park",
             "view-without-data",
             "no member of the last Primary view has data any more",
-            "a member becomes Primary, or you accept older data by adding the empty members to database.absent",
+            "a member becomes Primary,"
+            " or you accept older data by adding the empty members to database.absent",
             view=view,
         )
     candidates = [
@@ -69,7 +74,7 @@ def elect_highest_position(table: Table, required: Required) -> Verdict:
         return table.own_bootstrap("bootstrapping", reason, view)
     if table.has_cluster_data(own) and own not in candidates:
         reason = "this member holds transactions that the others do not have"
-        until = f"a member becomes Primary, and you delete them with `galera-swarm discard` (discard {own.data.uuid})"
+        until = f"a member becomes Primary, and you delete them with {_discard(own)}"
         return Verdict("park", "diverged", reason, until, winner=name, view=view)
     reason = f"{name} will bootstrap: it {highest}"
     return Verdict("wait", "peer-bootstraps", reason, f"{name} is Primary", winner=name, view=view)
@@ -85,7 +90,8 @@ def _park_for_inconsistent_member_ahead(table: Table, required: Required, winner
                 "inconsistent",
                 f"{each.member} may hold newer transactions than {winner.member},"
                 " but Galera found it inconsistent",
-                "you choose its data with `galera-swarm force-bootstrap`, or give it up with `galera-swarm discard`",
+                "you choose its data with `galera-swarm force-bootstrap`,"
+                " or give it up with `galera-swarm discard`",
                 view=required.view,
             )
     return None

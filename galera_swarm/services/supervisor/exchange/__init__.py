@@ -1,1 +1,1 @@
-"""The members' protocol on TCP port 4569. `protocol.py` describes it, `peers.py` asks, `listener.py` answers."""
+"""The members' protocol on TCP port 4569. `peers.py` asks, and `listener.py` answers."""

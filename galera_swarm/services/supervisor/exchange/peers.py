@@ -50,7 +50,7 @@ class Peers:
         return [answer for name, answer in answers.items() if name != self.state.name]
 
     async def ask_each(self, waited: float, *, is_patient: bool = False) -> list[Answer]:
-        """Return the answer of every other container, also if two have one name, and remember where they are."""
+        """Return the answer of every other container, even if two have one name, and record its address."""
         answers = await self._ask_everywhere(self._limit(waited) + _PATIENCE_SECONDS * is_patient)
         for answer in answers:
             self.addresses.record(answer["member"], answer["address"])
@@ -75,7 +75,7 @@ class Peers:
         return answers
 
     async def _ask(self, request: Request, address: str, connect_seconds: float, seconds: float) -> Answer:
-        """Return the answer with its address, or nothing if the peer is unreachable, slow or lacks the token."""
+        """Return the answer with its address, or nothing if no signed one arrives in time."""
         with suppress(OSError, ValueError):  # The latter, if a line is too long.
             async with asyncio.timeout(seconds):
                 opening = asyncio.open_connection(address, self.port, limit=MAX_LINE)

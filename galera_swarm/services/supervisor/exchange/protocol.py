@@ -30,7 +30,7 @@ def parse_answer(line: str) -> Answer:
 
 @dataclass(frozen=True)
 class Request:
-    """member, epoch: the sender's. seen_epoch: that of the voter, in the answer on which a candidate relies."""
+    """member, epoch: the sender's. seen_epoch: the voter's, in the answer on which a candidate relies."""
 
     verb: str
     cluster: str

@@ -58,7 +58,7 @@ class MariaDb(Flavor):
         *("[mariabackup]", "loose-ssl-verify-server-cert=0"),
         *("[sst]", "sst-syslog=-1", "sockopt=,pf=ip4,retry=120,interval=0.25"),
     )
-    #: From 11.4 on, a client would negotiate TLS even on the socket, which satisfies require_secure_transport.
+    #: From 11.4 on, a client would negotiate TLS even on the socket, which counts as secure without it.
     monitor_options = ("skip-ssl",)
 
     def default_options(self) -> list[str]:
@@ -79,7 +79,7 @@ class MariaDb(Flavor):
             *(option.format(value) for option, value in if_given.items() if value),
             *("key_buffer_size=8M", "aria_pagecache_buffer_size=32M"),
             # Other members run a DDL statement with the global settings and all privileges, not those of the
-            # client's session. These give common statements the same outcome there (docs/reference/member.md).
+            # client's session. These give common statements the same outcome there (reference/member.md).
             *("log_bin_trust_function_creators=ON", "system_versioning_alter_history=KEEP"),
             *("innodb_strict_mode=OFF", "automatic_sp_privileges=OFF"),
             # Galera replicates only InnoDB's rows, so other tables can neither be created nor written to.
@@ -185,14 +185,14 @@ class MariaDb(Flavor):
         ]
         status, output = programs.run(command)
         if status:
-            raise self.setup.failure("the server cannot make its data", output, log)
+            self.setup.fail("the server cannot make its data", output, log)
         self._run_setup_sql(directory, statements)
 
     def _run_setup_sql(self, directory: Path, statements: str) -> None:
         log = self.paths.run / "accounts.log"
         status, output = self.setup.bootstrap(directory, statements, f"--log-error={log}")
         if status:
-            raise self.setup.failure("the accounts could not be created", output, log)
+            self.setup.fail("the accounts could not be created", output, log)
 
     def time_zone_statements(self) -> str:
         with suppress(FileNotFoundError):
@@ -225,7 +225,7 @@ class MariaDb(Flavor):
         finally:
             is_stopped = setup.stop()
         if status or not is_stopped:
-            raise setup.failure(failing, output)
+            setup.fail(failing, output)
 
     def adapt_dump(self, lines: Iterable[bytes]) -> Iterator[bytes]:
         return dumps.for_mariadb(lines)

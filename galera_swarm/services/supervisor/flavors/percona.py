@@ -19,7 +19,8 @@ from galera_swarm.services.supervisor.flavors.base import Flavor, sql_text
 #: plugin that is not loaded, so it has the monitor's password, which never changes.
 _ACCOUNTS = """CREATE USER IF NOT EXISTS root@localhost;
 GRANT ALL PRIVILEGES ON *.* TO root@localhost WITH GRANT OPTION;
-DROP USER IF EXISTS root@'%', galera_swarm_monitor@localhost, galera_swarm_monitor@'127.0.0.1', mysql@localhost;
+DROP USER IF EXISTS root@'%', galera_swarm_monitor@localhost, galera_swarm_monitor@'127.0.0.1',
+    mysql@localhost;
 CREATE USER root@'%' IDENTIFIED BY {root};
 GRANT ALL PRIVILEGES ON *.* TO root@'%' WITH GRANT OPTION;
 CREATE USER galera_swarm_monitor@localhost IDENTIFIED BY {monitor};
@@ -63,7 +64,7 @@ class Percona(Flavor):
             f"innodb_buffer_pool_size={size('BUFFER_POOL_MB', 128)}M",
             f"max_connections={size('MAX_CONNECTIONS', 200)}",
             *(f"wsrep_applier_threads={size('APPLIERS', 4)}", "key_buffer_size=8M"),
-            "pxc_strict_mode=ENFORCING",  # Otherwise the bootstrapping member would be the only one without it.
+            "pxc_strict_mode=ENFORCING",  # Otherwise only the bootstrapping member would lack it.
             "loose_percona_telemetry_disable=ON",  # Older servers do not know the option.
         ]
 
@@ -94,7 +95,7 @@ class Percona(Flavor):
             self.server_command("--initialize-insecure", f"--datadir={directory}", *options)
         )
         if status:
-            raise self.setup.failure("the server cannot make its data", log, output)
+            self.setup.fail("the server cannot make its data", log, output)
         # Root has no password yet, but only we can reach the socket. An init file would ignore errors.
         self._run_setup_sql(directory, "", "--default-time-zone=SYSTEM", statements)
 
@@ -106,7 +107,7 @@ class Percona(Flavor):
         finally:
             is_stopped = self.setup.stop()
         if not is_stopped:
-            raise self.setup.failure(failing, self.setup.log)
+            self.setup.fail(failing, self.setup.log)
 
     def time_zone_statements(self) -> str:
         """One name in the system's files is longer than its column (MySQL's bug 20545)."""

@@ -5,6 +5,7 @@ import subprocess
 import time
 from collections.abc import Sequence
 from pathlib import Path
+from typing import NoReturn
 
 from galera_swarm.services.agent_common.client_options import UNVERIFIED, login_options
 from galera_swarm.services.supervisor import programs
@@ -30,17 +31,18 @@ class SetupServer:
         self.login = self.home / ".my.cnf"
         self.process: subprocess.Popen[bytes] | None = None
 
-    def failure(self, what: str, *outputs: str | Path) -> SetupError:
-        """outputs: texts, or the files that have them."""
+    def fail(self, what: str, *outputs: str | Path) -> NoReturn:
+        """Raise SetupError. outputs: texts, or the files that have them."""
         output = "\n".join(each if isinstance(each, str) else last_lines(each) for each in outputs)
-        return SetupError(f"{what}: {last_errors(output, self._paths.secret('root_password'))}", output)
+        message = f"{what}: {last_errors(output, self._paths.secret('root_password'))}"
+        raise SetupError(message, output)
 
     def _command(self, directory: Path, *options: str) -> list[str]:
         server = [programs.find(*programs.SERVER), f"--defaults-file={self._paths.options}"]
         return [*server, f"--datadir={directory}", *self._options, *options]
 
     def bootstrap(self, directory: Path, statements: str, *options: str) -> tuple[int, str]:
-        """Run statements up to the first error, ignoring privileges. Return the exit status and the output."""
+        """Run statements up to the first error, ignoring privileges. Return the status and the output."""
         command = self._command(directory, "--bootstrap", *self._install_options, *options)
         return programs.run(command, statements.encode())
 
@@ -55,7 +57,7 @@ class SetupServer:
             if self.answers():
                 return
             time.sleep(0.1)
-        raise self.failure("the server on the new data did not start", self.log)
+        self.fail("the server on the new data did not start", self.log)
 
     def stop(self) -> bool:
         """Return whether it has shut down cleanly, and had not exited before."""
@@ -94,5 +96,5 @@ class SetupServer:
                 self.client(*options), statements.encode(), env=self.environment, stderr=file
             )
         if status:
-            raise self.failure(failing, errors)
+            self.fail(failing, errors)
         return output

@@ -146,7 +146,7 @@ class ComponentWatch:
             run.queries_left, run.confirmed = 0, view.seqno
 
     def _check_left_cluster(self) -> None:
-        """A server that has left the group by itself (failed IST, inconsistency) runs on, and never rejoins."""
+        """A server that has left the group by itself (failed IST, inconsistency) never rejoins."""
         if "Shifting OPEN -> CLOSED" in (log := last_lines(self._state.log)):
             # After a SHUTDOWN statement, it needs time to flush pages.
             seconds = None if "Normal shutdown" in log else _BROKEN_SERVER_SECONDS

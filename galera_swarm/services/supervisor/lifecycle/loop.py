@@ -64,7 +64,7 @@ class Lifecycle:
         return status
 
     def _insist(self, step: Callable[[], int | None]) -> int | None:
-        """Each step can be repeated, as after a kill. On a full disk, Docker could not replace the container."""
+        """Each step can be repeated, as after a kill. On a full disk, Docker cannot replace a container."""
         while True:
             try:
                 return step()
@@ -75,7 +75,7 @@ class Lifecycle:
                 self.sleep(_RETRY_SECONDS)
 
     def _lock_volume(self) -> None:
-        """Two containers on one volume would both act as this member, and the old one may still be stopping."""
+        """Two containers on one volume would both act as this member, and an old one may be stopping."""
         lock = os.open(self._volume.keep / "lock", os.O_WRONLY | os.O_CREAT, 0o644)
         os.set_inheritable(lock, True)
         while True:

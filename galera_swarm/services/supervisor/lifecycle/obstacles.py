@@ -60,7 +60,8 @@ class Obstacles:
             return Verdict(
                 "park",
                 "no-room",
-                f"this member may hold writes that the cluster lacks, and has no room to keep a copy{volume.room_left()}",
+                "this member may hold writes that the cluster lacks,"
+                f" and has no room to keep a copy{volume.room_left()}",
                 "you free some space, or delete the data with `galera-swarm discard` (discard unusable)",
             )
         return self._finish_rollback() if keeps_position and data.flaw != "ddl" else None

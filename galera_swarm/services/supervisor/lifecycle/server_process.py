@@ -105,7 +105,7 @@ class ServerProcess:
             send(SIGKILL)
 
     def stop_for_election(self, has_exited: threading.Event, seconds: float | None = None) -> None:
-        """Stop it so that this member decides again. While it waits for a Primary component, it ignores TERM."""
+        """Stop it so that this member decides again. Until it reaches a component, it ignores TERM."""
         if not has_exited.is_set():
             self._state.steps_down = True
             self.shut_down(has_exited, seconds if self.has_reached_primary() else 0)

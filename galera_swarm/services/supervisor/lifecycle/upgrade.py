@@ -40,7 +40,7 @@ _ZONE_TRIES, _ZONE_SECONDS = 5, 600
 
 @dataclass
 class Upgrade:
-    """Has its own thread, and acts once in each run of the server. version: the server's, without a suffix."""
+    """Has its own thread, and acts once in each of the server's runs. version: without a suffix."""
 
     state: State
     flavor: Flavor

@@ -1,4 +1,4 @@
-"""Chooses a joiner's donor. The rules have the numbers of "State transfers" in docs/internals/member-rules.md.
+"""Chooses a joiner's donor. The rules have the numbers of "State transfers" in member-rules.md.
 
 `resync --donor` bypasses them.
 """
