@@ -22,6 +22,7 @@ FOREIGN = {
     "Connections using insecure transport are prohibited",
     "Upgrade after a crash is not supported",
     "The swarm does not have a leader",
+    "certificate has expired",
     "no suitable node",
     "Unable to parse package spec: git+file:///…",
     "requires a different Python",
