@@ -1,27 +1,52 @@
-"""The page of a member's run-time files names every file of its scripts and supervisor, and no other."""
+"""The page of a member's interface names each request and each published file, and no other."""
 
+import ast
+import inspect
 import re
+from dataclasses import fields
+from pathlib import Path
 
 from galera_swarm.services.supervisor import run_files
+from galera_swarm.services.supervisor.control.recovery import Operator
+from galera_swarm.services.supervisor.control.status import Status
+from galera_swarm.services.supervisor.lifecycle.notifications import Notifications
+from galera_swarm.services.supervisor.state import State
+from galera_swarm.services.supervisor.volume import Volume
+from galera_swarm.services.supervisor.wiring import life
 from tests.unit.docs.pages import ROOT
 
-#: Temporary files have an extension, or one of these names.
-TEMPORARY = {"errors", "home", "login", "refusal"}
-#: The supervisor names a file in a call of RunFiles, in a path, or in a constant of run_files.py.
-_IN_PYTHON = r'(?:\b(?:files|self)\.(?:read|lines|has|flag|write)\(|\.(?:run|keep)_dir / )"([\w-]+)"'
+
+def table_under(heading: str) -> list[list[list[str]]]:
+    """Return the names in backticks, by row and cell."""
+    page = (ROOT / "docs/internals/member-files.md").read_text()
+    section = page.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+    rows = re.findall(r"(?m)^\|( `.*)\|$", section)
+    return [[re.findall("`([^`]+)`", cell) for cell in row.split("|")] for row in rows]
 
 
-def supervisors_files() -> set[str]:
-    directory = ROOT / "galera_swarm/services/supervisor"
-    code = "\n".join(path.read_text() for path in directory.rglob("*.py"))
-    constants = {value for name, value in vars(run_files).items() if name.isupper()}
-    return {name for name in constants if re.fullmatch(r"[\w-]+", name)} | set(re.findall(_IN_PYTHON, code))
-
-
-def test_the_page_matches_the_scripts_and_the_supervisor() -> None:
-    scripts = "\n".join(
-        path.read_text() for path in (ROOT / "galera_swarm/services/galera").rglob("*") if path.is_file()
+def served_requests() -> dict[str, list[str]]:
+    """Return each one's arguments. The wiring is read, since running it would open ports."""
+    methods = {**vars(Operator), **vars(Status), **vars(Notifications)}
+    (handlers,) = (
+        node
+        for node in ast.walk(ast.parse(inspect.getsource(life)))
+        if isinstance(node, ast.Call) and ast.unparse(node.func) == "Requests"
     )
-    used = set(re.findall(r'\$(?:run|keep)_dir"?/([\w-]+)(?![\w.-])', scripts)) - TEMPORARY
-    tables = (ROOT / "docs/internals/member-files.md").read_text().partition("## ")[2]
-    assert set(re.findall(r"`([\w-]+)`", tables)) == used | supervisors_files()
+    return {
+        request: list(inspect.signature(methods[method]).parameters)[1:]
+        for request, method in re.findall(r"'([\w-]+)': [\w.]+\.(\w+)", ast.unparse(handlers))
+    }
+
+
+def test_the_page_lists_the_requests_with_their_arguments() -> None:
+    documented = {request: arguments for (request,), arguments, _ in table_under("Requests")}
+    assert "status" in documented
+    assert documented == served_requests()
+
+
+def test_the_page_lists_the_published_files(tmp_path: Path) -> None:
+    published = {value for name, value in vars(run_files).items() if name.isupper()}
+    state = State("galera-1", Volume(tmp_path), tmp_path / "log", lambda name, _text: published.add(name))
+    for each in fields(state):
+        setattr(state, each.name, getattr(state, each.name))
+    assert {file for files, *_ in table_under("Published files") for file in files} == published
