@@ -1,9 +1,9 @@
-"""The structure of decide.sh's table cases, and the members that most of them use."""
+"""The structure of the cases of an election, and the members that most of them use."""
 
 import re
 from dataclasses import dataclass
 
-from tests.unit.services.galera.tables import Answer, Decider
+from tests.unit.services.supervisor.election.tables import Answer, verdict_of
 
 ALL = ("g1", "g2", "g3")
 
@@ -15,7 +15,7 @@ class Case:
     verdict: str
     me: str = "g1"
     absent: tuple[str, ...] = ()
-    waited: str = ""
+    has_waited: bool = False
     messages: tuple[str, ...] = ()
     winner: str = ""
     voters: frozenset[str] = frozenset()
@@ -41,18 +41,18 @@ def primary(member: str, **more: object) -> Answer:
     )
 
 
-def check(decider: Decider, case: Case) -> None:
+def check(case: Case) -> None:
     """Asserts that the verdict is the case's, and has the required fields."""
-    verdict = decider.decide(case.me, case.answers, case.absent, case.waited)
-    assert verdict.verdict == case.verdict, verdict
-    assert re.fullmatch("[a-z]+(-[a-z]+)*", verdict.words["code"]), verdict
+    verdict = verdict_of(case.me, case.answers, case.absent, has_waited=case.has_waited)
+    assert verdict.action == case.verdict, verdict
+    assert re.fullmatch("[a-z]+(-[a-z]+)*", verdict.code), verdict
     for text in case.messages:
         assert text in verdict.reason, verdict
     if case.winner:
-        assert verdict.words["winner"] == case.winner
+        assert verdict.winner == case.winner
     if case.voters:
-        assert verdict.voters == case.voters
+        assert set(verdict.voters) == case.voters
     if case.discard:
-        assert verdict.words["discard"] == case.discard
+        assert verdict.discard == case.discard
     if case.verdict in {"park", "wait"}:
-        assert verdict.words["until"], "a member that waits says what it waits for"
+        assert verdict.until, "a member that waits says what it waits for"

@@ -8,10 +8,10 @@ negative number.
 import itertools
 from dataclasses import dataclass, field
 
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.unit.services.galera.tables import UUID_A, Answer, Decider
+from tests.unit.services.supervisor.election.tables import UUID_A, Answer, verdict_of
 
 NAMES = ("g1", "g2", "g3")
 
@@ -37,7 +37,6 @@ def in_common(data: list[int], other: list[int]) -> list[int]:
 
 @dataclass
 class Cluster:
-    decider: Decider
     members: dict[str, Member] = field(default_factory=lambda: {name: Member() for name in NAMES})
     running: list[str] = field(default_factory=list)
     branch: list[int] = field(default_factory=list)
@@ -65,7 +64,7 @@ class Cluster:
 
     def bootstrap(self, name: str, reachable: frozenset[str], absent: frozenset[str]) -> None:
         table = [self.answer(member) for member in sorted(reachable | {name})]
-        if self.running or self.decider.decide(name, table, absent).verdict != "bootstrap":
+        if self.running or verdict_of(name, table, absent).action != "bootstrap":
             return
         member = self.members[name]
         reached = tuple(point for point in member.lineage if int(point.partition("/")[0]) <= len(member.data))
@@ -77,11 +76,11 @@ class Cluster:
         if name in self.running or not self.running:
             return
         table = [self.answer(member) for member in (name, *self.running)]
-        verdict = self.decider.decide(name, table, waited="long")
-        if verdict.verdict != "join":
+        verdict = verdict_of(name, table, has_waited=True)
+        if verdict.action != "join":
             return
         member = self.members[name]
-        if verdict.words.get("discard"):
+        if verdict.discard:
             own = member.data[len(in_common(member.data, self.branch)) :]
             assert all(event < 0 for event in own), f"{name} would throw a transaction away: {own}"
             member.data = [0]  # until its SST has come
@@ -120,47 +119,43 @@ events: st.SearchStrategy[tuple[object, ...]] = st.one_of(
 )
 
 
-@settings(max_examples=80, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(max_examples=80, derandomize=True)
 @given(steps=st.lists(events, max_size=40))
-def test_a_joiner_holds_no_transaction_that_the_primary_lacks(
-    decider: Decider, steps: list[tuple[object, ...]]
-) -> None:
-    cluster = Cluster(decider)
+def test_a_joiner_holds_no_transaction_that_the_primary_lacks(steps: list[tuple[object, ...]]) -> None:
+    cluster = Cluster()
     for kind, *rest in steps:
         getattr(cluster, str(kind))(*rest)
-    assert all(member.data[0] == 0 for member in cluster.members.values()), UUID_A
+    assert all(member.data[0] == 0 for member in cluster.members.values())
 
 
-def test_a_promotion_is_not_undone_while_the_promoted_side_is_down(decider: Decider) -> None:
+def test_a_promotion_is_not_undone_while_the_promoted_side_is_down() -> None:
     """A member that parked beside that side has recorded its members in `ahead`."""
     promoted = Answer(
         member="g1", phase="primary", data="unknown", view=("g1", "g-4"), view_seqno=13, lineage="12/aa"
     )
     left = Answer(member="g3", seqno=17, view=("g3",), view_seqno=17)
-    parked = decider.decide("g3", [promoted, left])
-    assert parked.verdict == "park"
-    assert parked.words["ahead"] == "g1,g-4"
-    left = left.but(view=("g3", *parked.words["ahead"].split(",")), ahead=parked.words["ahead"])
-    gone = decider.decide("g3", [left])
-    assert gone.verdict == "park"
+    parked = verdict_of("g3", [promoted, left])
+    assert parked.action == "park"
+    assert parked.ahead == ("g1", "g-4")
+    left = left.but(view=("g3", *parked.ahead), ahead=",".join(parked.ahead))
+    gone = verdict_of("g3", [left])
+    assert gone.action == "park"
     assert "g-4, g1 did not answer" in gone.reason
     back = promoted.but(phase="parked", data="position", seqno=20)
     mate = back.but(member="g-4")
     for both in ([left, back, mate], [left, back, mate, left.but(member="g2", seqno=99, view_seqno=99)]):
-        assert decider.decide("g-4", both).verdict == "bootstrap"
-        verdict = decider.decide("g3", both)
-        assert (verdict.verdict, verdict.words["winner"]) == ("park", "g-4")
-        assert verdict.words["code"] == "diverged"
-    alone = decider.decide("g1", [left, back])
-    assert alone.verdict == "park"
+        assert verdict_of("g-4", both).action == "bootstrap"
+        verdict = verdict_of("g3", both)
+        assert (verdict.action, verdict.winner) == ("park", "g-4")
+        assert verdict.code == "diverged"
+    alone = verdict_of("g1", [left, back])
+    assert alone.action == "park"
     assert "g-4 did not answer" in alone.reason
     for wiped in ({"data": "none"}, {"discard": UUID_A}):
         given_up = [left, back.but(**wiped), mate.but(**wiped)]
-        assert decider.decide("g3", given_up).verdict == "bootstrap", (
-            "nothing of that branch is left, or wanted"
-        )
-    blind = decider.decide("g3", [promoted.but(view=()), left.but(view=("g3",))])
-    assert blind.words["ahead"] == "g1"
+        assert verdict_of("g3", given_up).action == "bootstrap", "nothing of that branch is left, or wanted"
+    blind = verdict_of("g3", [promoted.but(view=()), left.but(view=("g3",))])
+    assert blind.ahead == ("g1",)
     discarding = left.but(discard=UUID_A)
-    assert decider.decide("g1", [discarding, back, mate]).words["winner"] == "g-4"
-    assert decider.decide("g3", [left], absent=["g1", "g-4"]).verdict == "bootstrap"
+    assert verdict_of("g1", [discarding, back, mate]).winner == "g-4"
+    assert verdict_of("g3", [left], absent=["g1", "g-4"]).action == "bootstrap"

@@ -5,7 +5,7 @@ The members' order does not matter; other tests check that.
 
 import itertools
 
-from tests.unit.services.galera.tables import UUID_A, UUID_B, Answer, Decider
+from tests.unit.services.supervisor.election.tables import UUID_A, UUID_B, Answer, verdict_of
 
 NAMES = ("g1", "g2", "g3")
 #: A member's possible states. `stale`: its last Primary view is older than the others'.
@@ -27,19 +27,19 @@ def answer(member: str, state: str) -> Answer | None:
     )
 
 
-def bootstrapping(decider: Decider, states: tuple[str, ...], absent: tuple[str, ...] = ()) -> set[str]:
+def bootstrapping(states: tuple[str, ...], absent: tuple[str, ...] = ()) -> set[str]:
     """Return the members that would bootstrap, each by its own verdict."""
     answers = [answer for answer in map(answer, NAMES, states, strict=False) if answer is not None]
-    verdicts = {answer.member: decider.decide(answer.member, answers, absent).verdict for answer in answers}
+    verdicts = {answer.member: verdict_of(answer.member, answers, absent).action for answer in answers}
     assert "birth" not in verdicts.values(), "nobody has a permit"
     assert "join" not in verdicts.values(), "nobody is Primary"
     return {member for member, verdict in verdicts.items() if verdict == "bootstrap"}
 
 
-def test_the_winner_has_reached_every_member_and_has_the_highest_position(decider: Decider) -> None:
+def test_the_winner_has_reached_every_member_and_has_the_highest_position() -> None:
     started = 0
     for states in EVERY:
-        winners = bootstrapping(decider, states)
+        winners = bootstrapping(states)
         assert len(winners) <= 1, states
         if not winners:
             continue
@@ -53,18 +53,18 @@ def test_the_winner_has_reached_every_member_and_has_the_highest_position(decide
     assert started > 15, "the rules let a cluster come back"
 
 
-def test_three_reachable_members_with_one_uuid_always_recover(decider: Decider) -> None:
+def test_three_reachable_members_with_one_uuid_always_recover() -> None:
     for states in itertools.product(("A3", "A5", "A5 stale"), repeat=len(NAMES)):
-        assert len(bootstrapping(decider, states)) == 1, states
+        assert len(bootstrapping(states)) == 1, states
 
 
-def test_two_uuids_never_recover_by_themselves(decider: Decider) -> None:
+def test_two_uuids_never_recover_by_themselves() -> None:
     for states in EVERY:
         if {state[0] for state in states if state[0] in "AB"} == {"A", "B"}:
-            assert bootstrapping(decider, states) == set(), states
+            assert bootstrapping(states) == set(), states
 
 
-def test_an_unreachable_member_blocks_the_bootstrap_until_it_is_declared_absent(decider: Decider) -> None:
+def test_an_unreachable_member_blocks_the_bootstrap_until_it_is_declared_absent() -> None:
     for states in itertools.product(("A3", "A5", "A5 stale"), repeat=2):
-        assert bootstrapping(decider, (*states, "silent")) == set(), states
-        assert len(bootstrapping(decider, (*states, "silent"), absent=("g3",))) == 1, states
+        assert bootstrapping((*states, "silent")) == set(), states
+        assert len(bootstrapping((*states, "silent"), absent=("g3",))) == 1, states

@@ -4,8 +4,8 @@ import itertools
 
 import pytest
 
-from galera_swarm.cli.operations.galera.overrides import SCHEMA_CHANGE_RANKS
-from tests.unit.services.galera.tables import UUID_A, UUID_B, Answer, Decider
+from galera_swarm.services.supervisor.election.winner import SCHEMA_CHANGE_RANKS
+from tests.unit.services.supervisor.election.tables import UUID_A, UUID_B, Answer, verdict_of
 
 NAMES = ("a", "b", "c")
 A, B, C = (Answer(member=name, view=NAMES, seqno=5) for name in NAMES)
@@ -34,47 +34,43 @@ WAITS, UNKNOWN = "peer-bootstraps", "peer-recovery-failed"
         (A.but(data="null"), ["no-data", "bootstrapping", WAITS]),
     ],
 )
-def test_beside_two_intact_members(decider: Decider, first: Answer, codes: list[str]) -> None:
-    assert [decider.decide(name, [first, B, C]).words["code"] for name in NAMES] == codes
+def test_beside_two_intact_members(first: Answer, codes: list[str]) -> None:
+    assert [verdict_of(name, [first, B, C]).code for name in NAMES] == codes
 
 
-def test_a_tie_goes_to_the_member_with_the_rows_of_a_copied_table(decider: Decider) -> None:
-    as_force_bootstrap_ranks = sorted(SCHEMA_CHANGE_RANKS, key=SCHEMA_CHANGE_RANKS.get, reverse=True)
-    assert as_force_bootstrap_ranks == ["filled", "no", "ddl", "unfilled"]
-    for better, worse in itertools.combinations(as_force_bootstrap_ranks, 2):
+def test_a_tie_goes_to_the_member_with_the_rows_of_a_copied_table() -> None:
+    best_first = sorted(SCHEMA_CHANGE_RANKS, key=SCHEMA_CHANGE_RANKS.get, reverse=True)
+    assert best_first == ["filled", "no", "ddl", "unfilled"]
+    for better, worse in itertools.combinations(best_first, 2):
         answers = [A.but(flaw=worse), B.but(flaw=better), C.but(flaw=worse)]
-        assert decider.decide(B.member, answers).verdict == "bootstrap", (better, worse)
+        assert verdict_of(B.member, answers).action == "bootstrap", (better, worse)
 
 
 @pytest.mark.parametrize("first", [A.but(phase="failed"), A.but(data="unknown")])
-def test_an_uncertain_position_stops_the_election(decider: Decider, first: Answer) -> None:
-    assert decider.decide("b", [first, B, C]).words["code"] == UNKNOWN
+def test_an_uncertain_position_stops_the_election(first: Answer) -> None:
+    assert verdict_of("b", [first, B, C]).code == UNKNOWN
 
 
 @pytest.mark.parametrize(("discard", "parks"), [("-", True), ("unusable", False)])
-def test_unusable_data_prevents_a_new_cluster_until_it_is_discarded(
-    decider: Decider, discard: str, parks: bool
-) -> None:
+def test_unusable_data_prevents_a_new_cluster_until_it_is_discarded(discard: str, parks: bool) -> None:
     answers = [Answer(member="a", data="none", permit=True), Answer(member="b", data="lost", discard=discard)]
-    assert (decider.decide("a", answers).verdict == "park") == parks
+    assert (verdict_of("a", answers).action == "park") == parks
 
 
-def test_a_member_with_an_unknown_position_does_not_join(decider: Decider) -> None:
-    assert decider.decide("a", [A.but(data="unknown"), B.but(phase="primary")]).verdict == "wait"
+def test_a_member_with_an_unknown_position_does_not_join() -> None:
+    assert verdict_of("a", [A.but(data="unknown"), B.but(phase="primary")]).action == "wait"
 
 
 @pytest.mark.parametrize(("discard", "code"), [("-", "two-clusters"), (UUID_B, "bootstrapping")])
-def test_another_clusters_view_counts_until_it_is_discarded(
-    decider: Decider, discard: str, code: str
-) -> None:
+def test_another_clusters_view_counts_until_it_is_discarded(discard: str, code: str) -> None:
     first = A.but(data="none", view_uuid=UUID_B, discard=discard)
-    assert decider.decide("b", [first, B, C]).words["code"] == code
+    assert verdict_of("b", [first, B, C]).code == code
 
 
-def test_a_view_without_a_seqno_is_enough_for_an_election(decider: Decider) -> None:
-    assert decider.decide("a", [answer.but(view_seqno=-1) for answer in (A, B, C)]).verdict == "bootstrap"
+def test_a_view_without_a_seqno_is_enough_for_an_election() -> None:
+    assert verdict_of("a", [answer.but(view_seqno=-1) for answer in (A, B, C)]).action == "bootstrap"
 
 
-def test_an_older_view_counts_if_the_newest_views_members_are_absent(decider: Decider) -> None:
+def test_an_older_view_counts_if_the_newest_views_members_are_absent() -> None:
     answers = [A.but(view=("d",), view_seqno=4), B.but(view_seqno=2), C.but(view_seqno=2)]
-    assert decider.decide("a", answers, absent=["d"]).verdict == "bootstrap"
+    assert verdict_of("a", answers, absent=["d"]).action == "bootstrap"

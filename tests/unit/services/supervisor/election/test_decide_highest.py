@@ -1,9 +1,9 @@
-"""decide.sh when all required members answer: the highest position bootstraps."""
+"""The verdict when all required members answer: the highest position bootstraps."""
 
 import pytest
 
-from tests.unit.services.galera.cases import ALL, Case, blank, check, crashed, null
-from tests.unit.services.galera.tables import UUID_A, UUID_B, Decider
+from tests.unit.services.supervisor.election.cases import ALL, Case, blank, check, crashed, null
+from tests.unit.services.supervisor.election.tables import UUID_A, UUID_B
 
 CASES = [
     Case(
@@ -199,5 +199,5 @@ CASES = [
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.name.replace(" ", "-"))
-def test_case(decider: Decider, case: Case) -> None:
-    check(decider, case)
+def test_case(case: Case) -> None:
+    check(case)

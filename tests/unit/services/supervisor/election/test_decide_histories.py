@@ -1,4 +1,4 @@
-"""Random histories, then a restart by decide.sh: a member that may bootstrap holds every acknowledged write.
+"""Random histories, then a restart by election: a member that may bootstrap holds every acknowledged write.
 
 The model is Galera as far as it matters here: a write takes the next seqno and is acknowledged once it is
 durable where it was made; other members of the view have received it, and apply it later. A view takes a
@@ -7,10 +7,10 @@ seqno too, and a member records it after it has applied all that came before.
 
 from dataclasses import dataclass, field
 
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.unit.services.galera.tables import Answer, Decider
+from tests.unit.services.supervisor.election.tables import Answer, verdict_of
 
 NAMES = ("g1", "g2", "g3", "g4")
 
@@ -112,37 +112,33 @@ def live(steps: list[tuple[object, ...]]) -> Cluster:
     return cluster
 
 
-@settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(max_examples=100, derandomize=True)
 @given(steps=events, reachable=st.frozensets(st.sampled_from(NAMES), min_size=1))
-def test_no_acknowledged_write_is_lost(
-    decider: Decider, steps: list[tuple[object, ...]], reachable: frozenset[str]
-) -> None:
+def test_no_acknowledged_write_is_lost(steps: list[tuple[object, ...]], reachable: frozenset[str]) -> None:
     cluster = live(steps)
     for name in cluster.running():  # the power fails
         cluster.members[name].running = False
     answers = [cluster.answer(name) for name in sorted(reachable)]
     for name in reachable:
-        if decider.decide(name, answers).verdict == "bootstrap":
+        if verdict_of(name, answers).action == "bootstrap":
             assert cluster.members[name].applied >= cluster.acknowledged
 
 
-@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(max_examples=60, derandomize=True)
 @given(steps=events)
-def test_a_cluster_whose_members_all_come_back_always_starts(
-    decider: Decider, steps: list[tuple[object, ...]]
-) -> None:
+def test_a_cluster_whose_members_all_come_back_always_starts(steps: list[tuple[object, ...]]) -> None:
     cluster = live(steps)
     answers = [cluster.answer(name) for name in NAMES]
-    verdicts = [decider.decide(name, answers).verdict for name in NAMES]
+    verdicts = [verdict_of(name, answers).action for name in NAMES]
     assert verdicts.count("bootstrap") == 1, verdicts
 
 
-@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(max_examples=60, derandomize=True)
 @given(
     steps=events, first=st.frozensets(st.sampled_from(NAMES)), second=st.frozensets(st.sampled_from(NAMES))
 )
 def test_two_candidates_that_reached_different_peers_share_a_voter(
-    decider: Decider, steps: list[tuple[object, ...]], first: frozenset[str], second: frozenset[str]
+    steps: list[tuple[object, ...]], first: frozenset[str], second: frozenset[str]
 ) -> None:
     """This makes the election exclusive: any two candidates need the vote of the same member."""
     cluster = live(steps)
@@ -150,9 +146,9 @@ def test_two_candidates_that_reached_different_peers_share_a_voter(
     for reachable in (first, second):
         answers = [cluster.answer(name) for name in sorted(reachable)]
         for name in reachable:
-            verdict = decider.decide(name, answers)
-            if verdict.verdict == "bootstrap":
-                needed[name] = verdict.voters | {name}
+            verdict = verdict_of(name, answers)
+            if verdict.action == "bootstrap":
+                needed[name] = set(verdict.voters) | {name}
     if len(needed) == 2:
         needs, other = needed.values()
         assert needs & other

@@ -1,9 +1,9 @@
-"""decide.sh without data: such a member starts no cluster, except with the bootstrap permit."""
+"""The verdict without data: such a member starts no cluster, except with the bootstrap permit."""
 
 import pytest
 
-from tests.unit.services.galera.cases import ALL, Case, blank, check, crashed, null
-from tests.unit.services.galera.tables import Answer, Decider
+from tests.unit.services.supervisor.election.cases import ALL, Case, blank, check, crashed, null
+from tests.unit.services.supervisor.election.tables import Answer
 
 NO_DATA = [
     Case(name="no data and alone", answers=(blank("g1"),), verdict="park", messages=("no data",)),
@@ -87,5 +87,5 @@ INITIAL_BOOTSTRAP = [
 
 
 @pytest.mark.parametrize("case", NO_DATA + INITIAL_BOOTSTRAP, ids=lambda case: case.name.replace(" ", "-"))
-def test_case(decider: Decider, case: Case) -> None:
-    check(decider, case)
+def test_case(case: Case) -> None:
+    check(case)

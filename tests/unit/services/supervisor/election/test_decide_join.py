@@ -1,9 +1,9 @@
-"""decide.sh when a member is Primary: join it, unless that would discard data."""
+"""The verdict when a member is Primary: join it, unless that would discard data."""
 
 import pytest
 
-from tests.unit.services.galera.cases import ALL, Case, blank, check, crashed, null, primary
-from tests.unit.services.galera.tables import UUID_A, UUID_B, Answer, Decider
+from tests.unit.services.supervisor.election.cases import ALL, Case, blank, check, crashed, null, primary
+from tests.unit.services.supervisor.election.tables import UUID_A, UUID_B, Answer
 
 CASES = [
     Case(name="no data joins a Primary", answers=(blank("g1"), primary("g2")), verdict="join"),
@@ -103,7 +103,7 @@ CASES = [
     Case(
         name="the Primary does not notice, and we have waited long",
         answers=(crashed("g1", 20), primary("g2", view=ALL)),
-        waited="long",
+        has_waited=True,
         verdict="join",
     ),
     Case(
@@ -161,5 +161,5 @@ CASES = [
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.name.replace(" ", "-"))
-def test_case(decider: Decider, case: Case) -> None:
-    check(decider, case)
+def test_case(case: Case) -> None:
+    check(case)

@@ -1,9 +1,9 @@
-"""decide.sh when two members' lineages fork: both are searched, whichever points either has omitted."""
+"""The verdict when two members' lineages fork: both are searched, whichever points either has omitted."""
 
 import pytest
 
-from tests.unit.services.galera.cases import ALL, Case, check, crashed, null, primary
-from tests.unit.services.galera.tables import Decider
+from tests.unit.services.supervisor.election.cases import ALL, Case, check, crashed, null, primary
+from tests.unit.services.supervisor.election.tables import verdict_of
 
 
 def points(*numbers: int) -> str:
@@ -129,15 +129,15 @@ VOTE = [
 
 
 @pytest.mark.parametrize("case", JOIN + VOTE, ids=lambda case: case.name.replace(" ", "-"))
-def test_case(decider: Decider, case: Case) -> None:
-    check(decider, case)
+def test_case(case: Case) -> None:
+    check(case)
 
 
-def test_both_members_reach_the_same_verdict(decider: Decider) -> None:
+def test_both_members_reach_the_same_verdict() -> None:
     """Two diverged members of the view both park, whichever of them lists the point."""
     for table in (
         (crashed("g1", 40, lineage="12/ab"), crashed("g2", 20), crashed("g3", 10)),
         (crashed("g1", 20), crashed("g2", 40, lineage="12/ab"), crashed("g3", 10)),
         (crashed("g1", 40, lineage="12/ab"), crashed("g2", 20, lineage="15/cd"), crashed("g3", 10)),
     ):
-        assert {decider.decide(name, table).verdict for name in ALL} == {"park"}
+        assert {verdict_of(name, table).action for name in ALL} == {"park"}

@@ -1,11 +1,11 @@
-"""Properties of decide.sh that hold for every table."""
+"""Properties of the verdict that hold for every table."""
 
 from collections.abc import Sequence
 
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.unit.services.galera.tables import UUID_A, UUID_B, Answer, Decider
+from tests.unit.services.supervisor.election.tables import UUID_A, UUID_B, Answer, verdict_of
 
 NAMES = ("g1", "g2", "g3", "g4")
 names = st.sampled_from(NAMES)
@@ -18,6 +18,7 @@ contents = st.sampled_from(["position", "position", "position", "null", "none", 
 positions, view_positions, bits = st.integers(0, 9), st.integers(-1, 5), st.integers(0, 1)
 quiets, permits = st.sampled_from(["-", "-", "4"]), st.sampled_from([False, False, False, True])
 ours = st.just(UUID_A)
+seeded = settings(derandomize=True)
 
 
 @st.composite
@@ -71,37 +72,40 @@ def forked(answer: Answer, other: Answer) -> bool:
     return any(int(entry.partition("/")[0]) < answer.seqno for entry in entries)
 
 
+@seeded
 @given(table=anything, absent=absents)
-def test_one_table_has_at_most_one_winner(decider: Decider, table: list[Answer], absent: list[str]) -> None:
-    verdicts = {answer.member: decider.decide(answer.member, table, absent) for answer in table}
-    starters = [name for name, verdict in verdicts.items() if verdict.verdict in {"bootstrap", "birth"}]
+def test_one_table_has_at_most_one_winner(table: list[Answer], absent: list[str]) -> None:
+    verdicts = {answer.member: verdict_of(answer.member, table, absent) for answer in table}
+    starters = [name for name, verdict in verdicts.items() if verdict.action in {"bootstrap", "birth"}]
     assert len(starters) <= 1, verdicts
     for name in starters:
         for other, verdict in verdicts.items():
-            assert verdict.verdict != "join", (name, other)
+            assert verdict.action != "join", (name, other)
 
 
+@seeded
 @given(table=anything, absent=absents, data=st.data())
 def test_the_order_of_the_answers_does_not_matter(
-    decider: Decider, table: list[Answer], absent: list[str], data: st.DataObject
+    table: list[Answer], absent: list[str], data: st.DataObject
 ) -> None:
     shuffled = data.draw(st.permutations(table))
     me = data.draw(st.sampled_from(table)).member
-    assert decider.decide(me, table, absent) == decider.decide(me, shuffled, list(reversed(absent)))
+    assert verdict_of(me, table, absent) == verdict_of(me, shuffled, list(reversed(absent)))
 
 
+@seeded
 @given(table=anything, absent=absents)
 def test_the_winner_has_reached_all_required_members_and_has_the_highest_position(
-    decider: Decider, table: list[Answer], absent: list[str]
+    table: list[Answer], absent: list[str]
 ) -> None:
     reachable = {answer.member: answer for answer in table}
     for answer in table:
-        verdict = decider.decide(answer.member, table, absent)
-        if verdict.verdict != "bootstrap":
+        verdict = verdict_of(answer.member, table, absent)
+        if verdict.action != "bootstrap":
             continue
         assert answer.phase == "parked"
         assert answer.data == "position"
-        assert verdict.voters == set(reachable) - {answer.member}
+        assert set(verdict.voters) == set(reachable) - {answer.member}
         assert {other.phase for other in table} <= {"parked", "failed"}
         assert not left_behind(answer, table)
         positioned = [other for other in table if other.data == "position"]
@@ -119,37 +123,39 @@ def test_the_winner_has_reached_all_required_members_and_has_the_highest_positio
                 assert any(forked(other, third) for third in positioned), "a higher position was passed over"
 
 
+@seeded
 @given(table=resting, data=st.data())
-def test_a_missing_answer_never_allows_a_bootstrap(
-    decider: Decider, table: list[Answer], data: st.DataObject
-) -> None:
+def test_a_missing_answer_never_allows_a_bootstrap(table: list[Answer], data: st.DataObject) -> None:
     """Without the answer of a member of its own newest view, nobody bootstraps."""
     answer = data.draw(st.sampled_from(table))
     top = answer.but(view=tuple({*answer.view, "g9"}), view_seqno=8, ahead="-")
     without = [top, *(other for other in table if other is not answer)]
     for other in without:
-        assert decider.decide(other.member, without).verdict != "bootstrap"
+        assert verdict_of(other.member, without).action != "bootstrap"
 
 
+@seeded
 @given(table=resting)
-def test_no_data_never_starts_a_cluster(decider: Decider, table: list[Answer]) -> None:
+def test_no_data_never_starts_a_cluster(table: list[Answer]) -> None:
     for answer in table:
         bare = answer.but(data="null" if answer.data == "null" else "none", permit=False)
         others = [other for other in table if other is not answer]
-        assert decider.decide(bare.member, [bare, *others], NAMES).verdict not in {"bootstrap", "birth"}
+        assert verdict_of(bare.member, [bare, *others], NAMES).action not in {"bootstrap", "birth"}
 
 
+@seeded
 @given(table=anything, safe=st.lists(st.integers(0, 1), min_size=4, max_size=4))
-def test_safe_to_bootstrap_changes_nothing(decider: Decider, table: list[Answer], safe: list[int]) -> None:
+def test_safe_to_bootstrap_changes_nothing(table: list[Answer], safe: list[int]) -> None:
     marked = [answer.but(safe=safe[index]) for index, answer in enumerate(table)]
     for answer in table:
-        assert decider.decide(answer.member, table) == decider.decide(answer.member, marked)
+        assert verdict_of(answer.member, table) == verdict_of(answer.member, marked)
 
 
+@seeded
 @given(table=answers(phases=st.sampled_from(["parked", "primary"]), uuids=st.sampled_from([UUID_A, UUID_B])))
-def test_data_of_another_cluster_is_never_discarded_by_a_join(decider: Decider, table: list[Answer]) -> None:
+def test_data_of_another_cluster_is_never_discarded_by_a_join(table: list[Answer]) -> None:
     primaries = {answer.uuid for answer in table if answer.phase == "primary"}
     for answer in table:
-        if answer.phase == "parked" and decider.decide(answer.member, table).verdict == "join":
+        if answer.phase == "parked" and verdict_of(answer.member, table).action == "join":
             assert len(primaries) == 1
             assert answer.data in {"none", "null"} or (answer.data == "position" and answer.uuid in primaries)

@@ -1,9 +1,9 @@
-"""decide.sh's input: its own answer, malformed answers, and those of later versions."""
+"""A verdict's input: its own answer, malformed answers, and those of later versions."""
 
 import pytest
 
-from tests.unit.services.galera.cases import Case, check, crashed, primary
-from tests.unit.services.galera.tables import UUID_A, Decider
+from tests.unit.services.supervisor.election.cases import Case, check, crashed, primary
+from tests.unit.services.supervisor.election.tables import UUID_A, verdict_of
 
 CASES = [
     Case(name="our own answer is missing", answers=(crashed("g2", 50),), verdict="wait"),
@@ -16,8 +16,8 @@ CASES = [
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.name.replace(" ", "-"))
-def test_case(decider: Decider, case: Case) -> None:
-    check(decider, case)
+def test_case(case: Case) -> None:
+    check(case)
 
 
 HEAD = "answer member=g3 epoch=0123456789abcdef phase=parked"
@@ -43,18 +43,15 @@ HEAD = "answer member=g3 epoch=0123456789abcdef phase=parked"
         f"{HEAD} data=none view_uuid={UUID_A} view_seqno=5 view=g3,{'g' * 64}",
         f"{HEAD} data=none view_uuid={UUID_A} view_seqno=5 view=g3,,g1",
         f"{HEAD} data=none lineage=5",
+        f"{HEAD} data=none word",
     ],
 )
-def test_a_malformed_answer_counts_as_none(decider: Decider, line: str) -> None:
-    verdict = decider.decide("g1", (crashed("g1", 50), crashed("g2", 50), line))
-    assert verdict.verdict == "park"
+def test_a_malformed_answer_counts_as_none(line: str) -> None:
+    verdict = verdict_of("g1", (crashed("g1", 50), crashed("g2", 50), line))
+    assert verdict.action == "park"
     assert "g3 did not answer" in verdict.reason
 
 
-def test_fields_of_a_later_version_are_ignored(decider: Decider) -> None:
+def test_fields_of_a_later_version_are_ignored() -> None:
     newer = crashed("g2", 40).line() + " mood=good"
-    assert decider.decide("g1", (crashed("g1", 50), newer, crashed("g3", 50))).verdict == "bootstrap"
-
-
-def test_a_line_that_is_no_answer_is_refused(decider: Decider) -> None:
-    assert decider.raw("self g1\nnonsense").words == {"verdict": "broken"}
+    assert verdict_of("g1", (crashed("g1", 50), newer, crashed("g3", 50))).action == "bootstrap"

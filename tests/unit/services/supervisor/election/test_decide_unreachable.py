@@ -1,9 +1,9 @@
-"""decide.sh with required members that are unreachable, or that the operator has declared absent."""
+"""The verdict with required members that are unreachable, or that the operator has declared absent."""
 
 import pytest
 
-from tests.unit.services.galera.cases import Case, blank, check, crashed, null
-from tests.unit.services.galera.tables import UUID_A, Answer, Decider
+from tests.unit.services.supervisor.election.cases import Case, blank, check, crashed, null
+from tests.unit.services.supervisor.election.tables import UUID_A, Answer
 
 SILENT = [
     Case(
@@ -178,5 +178,5 @@ ABSENT = [
 
 
 @pytest.mark.parametrize("case", SILENT + ABSENT, ids=lambda case: case.name.replace(" ", "-"))
-def test_case(decider: Decider, case: Case) -> None:
-    check(decider, case)
+def test_case(case: Case) -> None:
+    check(case)

@@ -2,13 +2,21 @@
 
 import pytest
 
-from tests.unit.services.galera.shell import Shell
+from galera_swarm.services.supervisor.exchange.protocol import parse_answer
+from galera_swarm.services.supervisor.flavors.base import series_of
+from galera_swarm.services.supervisor.member import Notified
+from galera_swarm.services.supervisor.transfers.donor_choice import donor_list
+from tests.unit.services.supervisor.election.member import Member
+
+
+def chosen(answers: list[str], series: int | None = None, segment: str = "") -> str:
+    return donor_list([parse_answer(line) for line in answers], series, segment)
 
 
 def peer_answer(member: int, gives: str = "-", phase: str = "primary", line: str = "") -> str:
-    """Return a peer's answer. One without `gives` or `line` runs older scripts."""
+    """Return a peer's answer. One without `gives` or `line` runs an older release."""
     word = (f"gives={gives} " if gives else "") + (f"line={line} " if line else "")
-    return f"answer member=galera-{member} epoch=00 phase={phase} {word}address=10.0.0.{member}\n"
+    return f"answer member=galera-{member} epoch=00 phase={phase} {word}address=10.0.0.{member}"
 
 
 @pytest.mark.parametrize(
@@ -30,27 +38,25 @@ def peer_answer(member: int, gives: str = "-", phase: str = "primary", line: str
         ([peer_answer(1), peer_answer(2, phase="joining")], "galera-1,"),
     ],
 )
-def test_one_free_member_is_kept_as_a_spare(shell: Shell, answers: list[str], donors: str) -> None:
-    assert shell.run("donor_list - -", stdin="".join(answers)) == donors
+def test_one_free_member_is_kept_as_a_spare(answers: list[str], donors: str) -> None:
+    assert chosen(answers) == donors
 
 
 @pytest.mark.parametrize(
     ("status", "gives", "expected"),
     [
-        ("synced yes u", "", "-"),
-        ("synced yes u", "10.0.0.3", "-"),
-        ("donor yes u", "10.0.0.3", "10.0.0.3"),
-        ("donor yes u", "", "nothing"),
+        ("synced", "", "-"),
+        ("synced", "10.0.0.3", "-"),
+        ("donor", "10.0.0.3", "10.0.0.3"),
+        ("donor", "", "nothing"),
     ],
 )
 def test_a_member_reports_the_transfer_that_it_gives(
-    shell: Shell, status: str, gives: str, expected: str
+    member: Member, status: str, gives: str, expected: str
 ) -> None:
-    (shell.run_dir / "phase").write_text("joining\n")
-    (shell.run_dir / "status").write_text(f"{status}\n")
-    if gives:
-        (shell.run_dir / "gives").write_text(f"{gives}\n")
-    assert f" gives={expected}" in shell.run("own_answer")
+    member.start_server()
+    member.state.notified, member.state.joiner = Notified(status=status, is_primary=True), gives
+    assert member.own.answer()["gives"] == expected
 
 
 def at(segment: int, answer: str) -> str:
@@ -91,13 +97,13 @@ def at(segment: int, answer: str) -> str:
         ),
     ],
 )
-def test_free_members_of_the_same_segment_are_asked(shell: Shell, answers: list[str], donors: str) -> None:
-    assert shell.run("donor_list - 7", stdin="".join(answers)) == donors
+def test_free_members_of_the_same_segment_are_asked(answers: list[str], donors: str) -> None:
+    assert chosen(answers, segment="7") == donors
 
 
-def test_a_nearby_member_with_a_newer_server_is_not_asked(shell: Shell) -> None:
-    answers = at(7, peer_answer(1, line="1108")) + at(8, peer_answer(2, line="1011"))
-    assert shell.run("donor_list 1011 7", stdin=answers) == "galera-2"
+def test_a_nearby_member_with_a_newer_server_is_not_asked() -> None:
+    answers = [at(7, peer_answer(1, line="1108")), at(8, peer_answer(2, line="1011"))]
+    assert chosen(answers, 1011, "7") == "galera-2"
 
 
 OLD, NEW = "1011", "1108"
@@ -125,7 +131,6 @@ OLD, NEW = "1011", "1108"
     ],
 )
 def test_during_an_upgrade_donors_of_the_same_series_are_preferred(
-    shell: Shell, own: str, answers: list[str], donors: str
+    own: str, answers: list[str], donors: str
 ) -> None:
-    (shell.run_dir / "server").write_text(f"{own}\n")
-    assert shell.run('donor_list "$(server_series)" -', stdin="".join(answers)) == donors
+    assert chosen(answers, series_of(own)) == donors

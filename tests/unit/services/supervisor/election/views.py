@@ -1,4 +1,4 @@
-"""Entries of a view, as Galera passes them to `notify`."""
+"""Entries of a view, as Galera passes them to wsrep_notify_cmd."""
 
 # Version 1 UUIDs like Galera's: FIRST is the oldest, although its first characters sort highest.
 FIRST = "fffffff0-e5b0-11f1-8e0a-3f2f5b1c7d10/m3/172.16.100.9:3306"

@@ -1,0 +1,1 @@
+"""The rules of an election, and what a member records and watches for them."""
