@@ -1,4 +1,4 @@
-"""The simulation's cluster: time, Galera, and each member's server with the scripts around it.
+"""The simulation's cluster: time, Galera, and each member's server with its life cycle.
 
 A member commits only while it is in the Primary component, has processed its views, and is not read-only.
 Views reach a member in order, behind its backlog. Flow control is left out, so a backlog can be long.
@@ -9,14 +9,16 @@ import itertools
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from pathlib import Path
 from random import Random
 from typing import Any
 
 from galera_swarm.services.supervisor.member import Member, View
-from galera_swarm.services.supervisor.run_files import LOST_QUORUM, RESERVED, RunFiles
 from galera_swarm.services.supervisor.sql import Session, SqlError
+from galera_swarm.services.supervisor.state import State
+from galera_swarm.services.supervisor.volume import Volume
 
-#: How long `notify` waits for the supervisor, and `catch_up` for the server.
+#: How long a notification waits for the role, and `catch_up` for the server.
 _FENCE_SECONDS, _ANSWER_SECONDS = 10, 5
 
 
@@ -43,76 +45,75 @@ class FakeTime:
         event()
 
 
-class FakeRunFiles(RunFiles):
-    """The files in memory. `member` is what the scripts have written."""
+class FakeVolume(Volume):
+    def read_only_table(self) -> int | None:
+        return None
+
+
+class FakeState(State):
+    """`member` is what the threads other than the role's have found."""
 
     def __init__(self, name: str) -> None:
-        self.name, self.member, self.run = name, Member(), "first"
-        self.flags: set[str] = set()
-
-    def has(self, name: str) -> bool:
-        return name in self.flags
-
-    def flag(self, name: str, *, is_set: bool) -> None:
-        (self.flags.add if is_set else self.flags.discard)(name)
+        super().__init__(name, FakeVolume(Path()), Path())
+        self.member, self.run = Member(), "first"
 
     def observe(self) -> Member:
-        return replace(self.member, has_lost_quorum=True) if LOST_QUORUM in self.flags else self.member
+        return replace(self.member, has_lost_quorum=True) if self.has_lost_quorum else self.member
 
     def running_server(self) -> str:
         return self.run
-
-    def read_only_table(self) -> int | None:
-        return None
 
 
 class FakeNode(Session):
     """One member's server, which is also its supervisor's session.
 
     lag: the seconds that it takes to apply a write. applied_at: when it has applied all so far.
-    wake: writes to the FIFO `news`. on_statement: is called before a statement that changes `read_only`.
+    wake: gives the role a turn. on_statement: is called before a statement that changes `read_only`.
     """
 
     def __init__(self, galera: FakeGalera, name: str) -> None:
-        self.galera, self.time, self.name, self.files = galera, galera.time, name, FakeRunFiles(name)
+        self.galera, self.time, self.name, self.state = galera, galera.time, name, FakeState(name)
         self.joined_at = self.lag = self.applied_at = self.frozen_until = self.cut_until = 0.0
-        self.is_read_only = self.was_primary = True
+        self.is_read_only = self.was_primary = self.is_supervised = True
         self.views: deque[tuple[float, View | None]] = deque()
         self.wake: Callable[[], object] = lambda: None
         self.on_statement: Callable[[], object] = lambda: None
         self._fence_ends: float | None = None
 
     def write(self, **changes: Any) -> None:
-        self.files.member = replace(self.files.member, **changes)
+        self.state.member = replace(self.state.member, **changes)
         self.wake()
 
     def is_working(self) -> bool:
-        return bool(self.files.run) and self.time.now >= self.frozen_until
+        return bool(self.state.run) and self.time.now >= self.frozen_until
 
     def can_commit(self) -> bool:
         return not self.is_read_only and not self.views and self in self.galera.primary and self.is_working()
 
-    # ---- the entrypoint ----
+    # ---- lifecycle/launch.py ----
 
     def crash(self, seconds: float) -> None:
-        if self.files.run:
-            self.files.run, self.was_primary, self._fence_ends = "", False, None
+        if self.state.run:
+            self.state.run, self.was_primary, self._fence_ends = "", False, None
             self.views.clear()
             self.write(phase="recovering", has_quorum=False)
             self.galera.regroup()
             self.time.after(seconds, self._start)
 
     def _start(self) -> None:
-        self.files.run, self.is_read_only, self.joined_at = str(self.time.now), True, self.time.now
+        if not self.is_supervised:
+            self.time.after(0.1, self._start)
+            return
+        self.state.run, self.is_read_only, self.joined_at = str(self.time.now), True, self.time.now
         self.tell_of_restart()
         self.write(phase="joining", view=View())
         self.galera.regroup()
 
     def tell_of_restart(self) -> None:
-        if self.files.has(RESERVED):
-            self.files.flag(LOST_QUORUM, is_set=True)
+        if self.state.has_reserved:
+            self.state.has_lost_quorum = True
 
-    # ---- views, and `notify` ----
+    # ---- views, and lifecycle/notifications.py ----
 
     def receive(self, view: View | None, seconds: float) -> None:
         """Queue a view, which is None without quorum."""
@@ -138,10 +139,10 @@ class FakeNode(Session):
         return True
 
     def passes_fence(self, *, is_primary: bool) -> bool:
-        """Do what fence_former_writer does, and return False while it would wait."""
-        if not is_primary and self.files.has(RESERVED):
-            self.files.flag(LOST_QUORUM, is_set=True)
-        elif is_primary and self.was_primary and self.files.has(LOST_QUORUM):
+        """Do what _fence_former_writer does, and return False while it would wait."""
+        if not is_primary and self.state.has_reserved:
+            self.state.has_lost_quorum = True
+        elif is_primary and self.was_primary and self.state.has_lost_quorum:
             self._fence_ends = self._fence_ends or self.time.now + _FENCE_SECONDS
             if self.time.now >= self._fence_ends:
                 self.crash(1)
@@ -154,7 +155,7 @@ class FakeNode(Session):
     def open(self) -> Any:
         if not self.is_working():
             raise SqlError(2013, "Lost connection")
-        return self.files.run
+        return self.state.run
 
     def rows(self, statement: str) -> Sequence[tuple[Any, ...]]:
         self.open()
@@ -207,7 +208,7 @@ class FakeGalera:
 
     def regroup(self) -> None:
         """A component needs a majority of the last one, or else all members."""
-        connected = [node for node in self.nodes if node.files.run and node.cut_until <= self.time.now]
+        connected = [node for node in self.nodes if node.state.run and node.cut_until <= self.time.now]
         survivors = [node for node in connected if node in self._last_primary and node.was_primary]
         has_quorum = 2 * len(survivors) > len(self._last_primary) or connected == self.nodes
         before, self.primary = self.primary, connected if has_quorum else []
@@ -218,7 +219,7 @@ class FakeGalera:
             delay = self.random.uniform(0, self.random.choice((0.05, 0.5, 3)))
             if node in self.primary:
                 node.receive(self._view_of(node), delay)
-            elif node in before and node.files.run:
+            elif node in before and node.state.run:
                 node.receive(None, delay)
 
     def check(self) -> FakeNode | None:

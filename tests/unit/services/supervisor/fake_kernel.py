@@ -7,9 +7,11 @@ from pathlib import Path
 from galera_swarm.services.supervisor.memory_guard import GuardSession, MemoryGuard
 from galera_swarm.services.supervisor.memory_readings import MemoryReadings
 from galera_swarm.services.supervisor.memory_rules import MIB, Census, Faults, Listed, Memory
-from galera_swarm.services.supervisor.run_files import RunFiles
 from galera_swarm.services.supervisor.sql import SqlError
-from tests.unit.services.supervisor.fakes import FakeClock
+from tests.unit.services.supervisor.fakes import (
+    FakeClock,
+    fake_state,
+)
 
 RESERVE = 72
 
@@ -19,13 +21,6 @@ def kernel_with(files: dict[str, str], root: Path) -> MemoryReadings:
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
     return MemoryReadings(str(root), str(root))
-
-
-class FakeRunFiles(RunFiles):
-    run = "epoch/7"
-
-    def running_server(self) -> str:
-        return self.run
 
 
 class FakeLoadedServer(GuardSession):
@@ -44,18 +39,21 @@ class FakeLoadedServer(GuardSession):
         self.unkillable: set[int] = set()
         self.error: SqlError | None = None
         self.is_open, self.lists_memory, self.questions = False, True, 0
-        self.files, self.clock, self._next_turn = FakeRunFiles("m", root, root), FakeClock(), 0.0
-        self.files.flag("was_primary", is_set=True)
+        self.state, self.clock, self._next_turn = (
+            fake_state(root, server_pid=7, was_primary=True),
+            FakeClock(),
+            0.0,
+        )
         server = self
 
         class FakeReadings(MemoryReadings):
-            def memory(self, pid: str) -> Memory:
+            def memory(self, pid: int) -> Memory:
                 return Memory(server.size, server.spare, RESERVE * MIB)
 
-            def faults(self, pid: str, size: int) -> Faults:
+            def faults(self, pid: int, size: int) -> Faults:
                 return Faults(size, dict(server.faults))
 
-        self.guard = MemoryGuard(self.files, self, FakeReadings(), self.clock)
+        self.guard = MemoryGuard(self.state, self, FakeReadings(), self.clock)
         self.wait(1)
 
     def wait(self, seconds: float) -> None:

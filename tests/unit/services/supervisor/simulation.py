@@ -34,15 +34,18 @@ class FakeProcess:
         self.start()
 
     def start(self) -> None:
-        files = self.node.files
-        server = Server(self.node, files.running_server, lambda _: None, keeps_sync_wait=False)
+        state, self.node.is_supervised = self.node.state, True
+        state.is_writer = state.has_reserved = state.has_lost_quorum = False
+        server = Server(self.node, state.running_server, lambda _: None, keeps_sync_wait=False)
         self.balancers = Balancers("token", self._time)
-        self.role = WriterRole(Policy(is_enforced=True), files, server, self.balancers, self._time)
+        self.role = WriterRole(Policy(is_enforced=True), state, server, self.balancers, self._time)
         self._next_turn(0)
 
     def kill(self, seconds: float) -> None:
+        """The entrypoint notices that a moment later, kills the server, and starts both again."""
         if self.role:
-            self.role = None
+            self.role, self.node.is_supervised = None, False
+            self._time.after(0.05, partial(self.node.crash, seconds))
             self._time.after(seconds, self.start)
 
     def status(self, path: str) -> int:
@@ -52,7 +55,7 @@ class FakeProcess:
             return rules.SILENT
         if path == rules.RESERVATION:
             return rules.HAS_RESERVED if self.role.has_reserved else 202
-        member = self.node.files.observe()
+        member = self.node.state.observe()
         return health_answer(path, member, is_writer=self.role.is_writer, is_cut=self.role.is_cut)[0]
 
     def _next_turn(self, seconds: float) -> None:
@@ -71,7 +74,7 @@ class FakeProcess:
                 step(self.role)
 
     def _ask(self, role: WriterRole) -> None:
-        member, history = self.node.files.observe(), self._history
+        member, history = self.node.state.observe(), self._history
         statuses = {question: history.ask(self, question) for question in role.questions(member) or ()}
         if not statuses:
             self._act(member, statuses, role)
@@ -184,7 +187,6 @@ class History:
     def crash_container(self, target: FakeProcess, seconds: float) -> None:
         target.node.crash(seconds)
         target.kill(seconds)
-        target.node.files.flags.clear()
 
     def crash_all_servers(self, target: FakeProcess, seconds: float) -> None:
         """The target's supervisor is dead or frozen meanwhile."""

@@ -3,13 +3,20 @@
 import time
 from collections.abc import Callable
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from galera_swarm.services.supervisor import drain
 from galera_swarm.services.supervisor.drain import Drains
-from galera_swarm.services.supervisor.rules import Question
-from tests.unit.services.supervisor.fakes import BALANCER, FakeMember, FakeSession, Rows
+from galera_swarm.services.supervisor.member import Drain
+from galera_swarm.services.supervisor.rules import Question, Stage
+from tests.unit.services.supervisor.fakes import (
+    BALANCER,
+    FakeMember,
+    FakeSession,
+    Rows,
+)
 
 
 class Drained:
@@ -21,9 +28,9 @@ class Drained:
         self.conditions: list[str] = []
         self.session = FakeSession()
         self.drains = Drains(
-            files=member.files, role=member.role, balancers=member.balancers, connect=lambda: self.session
+            state=member.state, role=member.role, balancers=member.balancers, connect=lambda: self.session
         )
-        self.backup = member.files.keep_dir / "backup"
+        self.backup = member.state.volume.keep / "backup"
         self.backup.mkdir(parents=True)
         monkeypatch.setattr(time, "monotonic", member.balancers_clock)
         monkeypatch.setattr(drain, "wait_for", self._wait_for)
@@ -45,15 +52,13 @@ class Drained:
     def _close(self, _: object, condition: str, *, is_urgent: bool) -> None:
         self.steps.append("closes soon" if is_urgent else "closes")
         self.conditions.append(condition)
-        self.member.role.act(self.member.files.observe(), None)
+        self.member.role.act(self.member.state.observe(), None)
 
     async def _ask(self, _: Question) -> int:
         return self.others
 
     def stop(self) -> list[str]:
-        self.member.note(**{"drain-request": ""})
-        self.drains.follow_stop_request()
-        assert not self.member.files.has("drain-request"), "the script waits for this"
+        self.drains.drain_for_stop()
         return self.steps
 
     def wish(self, text: object) -> bool:
@@ -70,12 +75,11 @@ def follower(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Drained:
 
 @pytest.fixture
 def writer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Drained:
-    return Drained(FakeMember(tmp_path, writer=""), monkeypatch)
+    return Drained(FakeMember(tmp_path, stage=Stage.WRITER), monkeypatch)
 
 
 def test_nothing_is_drained_without_a_request(writer: Drained) -> None:
     writer.check()
-    writer.drains.follow_stop_request()
     writer.drains.follow_backup_request()
     assert (writer.check(), list(writer.backup.iterdir())) == ("200/200", [])
 
@@ -135,14 +139,33 @@ def test_the_last_healthy_member_keeps_its_clients_during_a_backup(follower: Dra
 
 
 @pytest.mark.parametrize("wish", ["", "1"], ids=["withdrawn", "old"])
-@pytest.mark.parametrize(
-    ("notes", "status"), [({}, "200"), ({"drain-request": ""}, "404"), ({"draining": "leaving"}, "404")]
-)
+@pytest.mark.parametrize(("drained", "status"), [(Drain.READERS, "200"), (Drain.ALL, "404")])
 def test_clients_return_after_a_backup_unless_the_member_stops(
-    follower: Drained, wish: str, notes: dict[str, str], status: str
+    follower: Drained, wish: str, drained: Drain, status: str
 ) -> None:
     follower.check()
     follower.wish(int(time.time()))
-    follower.member.note(**notes)
+    follower.member.note(drain=drained)
     assert not follower.wish(wish)
     assert follower.check() == f"{status}/404"
+
+
+@pytest.mark.parametrize("wish", ["", "1"], ids=["withdrawn", "old"])
+def test_clients_do_not_return_if_a_backup_ends_as_a_stop_begins(
+    follower: Drained, monkeypatch: pytest.MonkeyPatch, wish: str
+) -> None:
+    follower.check()
+    follower.wish(int(time.time()))
+    seen = []
+    monkeypatch.setattr(
+        drain, "hand_over_events", lambda _: seen.extend([follower.wish(wish), follower.check()])
+    )
+    follower.stop()
+    assert seen == [False, "404/404"]
+
+
+def test_a_failed_drain_does_not_prevent_a_stop(writer: Drained, capfd: pytest.CaptureFixture[str]) -> None:
+    writer.check()
+    writer.session.open = Mock(side_effect=MemoryError)
+    assert writer.stop() == []
+    assert "Cannot drain clients" in capfd.readouterr().out

@@ -1,4 +1,4 @@
-"""A member's coordination of events, with real files and a fake register."""
+"""A member's coordination of events, with a real state and a fake register."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -11,7 +11,14 @@ from galera_swarm.services.supervisor.event_rules import Reading, Scheduler
 from galera_swarm.services.supervisor.events import Events
 from galera_swarm.services.supervisor.register import Register
 from galera_swarm.services.supervisor.sql import SqlError
-from tests.unit.services.supervisor.fakes import DENIED, LOST, TIMED_OUT, FakeMember
+from tests.unit.services.supervisor.fakes import (
+    DENIED,
+    LOST,
+    TIMED_OUT,
+    FakeMember,
+    fill_volume,
+    notified,
+)
 
 ON, OFF, DISABLED = Scheduler
 
@@ -77,17 +84,13 @@ class FakeRegister(Register):
 class FakeEventMember(FakeMember):
     """Member m2 of m1, m2 and m3. The register names it as the runner."""
 
-    def __init__(self, root: Path) -> None:
+    def __init__(self, root: Path, *, has_single_writer: bool = False) -> None:
         super().__init__(root, scheduler="ON")
-        self.kept = self.files.keep_dir / "scheduler"
+        self.kept = self.state.volume.keep / "scheduler"
         self.register = FakeRegister(root / "data/mysql/galera_swarm_events.ibd")
-        for directory in (self.kept.parent, self.register.table.parent):
-            directory.mkdir(parents=True)
+        self.register.table.parent.mkdir()
         self.register.table.touch()
-        self.restart()
-
-    def restart(self, *, has_single_writer: bool = False) -> None:
-        self.events = Events(self.files, self.register, self.clock, has_single_writer=has_single_writer)
+        self.events = Events(self.state, self.register, self.clock, has_single_writer=has_single_writer)
 
     def turns(self, count: int = 1, **changes: object) -> list[str]:
         """Change the register or the scheduler from outside, and return what the member then does."""
@@ -105,7 +108,7 @@ def member(tmp_path: Path) -> FakeEventMember:
 @pytest.fixture
 def runner(member: FakeEventMember) -> FakeEventMember:
     assert member.turns(2) == ["start", "apply"]
-    assert member.files.has("runs-events")
+    assert member.state.runs_events
     return member
 
 
@@ -130,7 +133,7 @@ def test_the_setting_of_a_bootstrap_does_not_undo_the_switch_that_creates_the_re
     member: FakeEventMember,
 ) -> None:
     member.register.table.unlink()
-    member.note(scheduler="OFF", phase="bootstrapping", **{"scheduler-new": ""})
+    member.note(scheduler="OFF", activity="bootstrapping", is_scheduler_new=True)
     member.turns(3, scheduler=ON)
     assert member.register.state.is_on
 
@@ -147,18 +150,19 @@ def test_the_setting_of_a_bootstrap_does_not_undo_the_switch_that_creates_the_re
 def test_the_configuration_counts_once_when_it_changed_and_when_the_cluster_starts(
     member: FakeEventMember, noted: str, phase: str, *, applies: bool
 ) -> None:
-    member.note(phase=phase, **{"scheduler-new": ""})
+    member.note(activity=phase, is_scheduler_new=True)
     if noted:
         member.kept.write_text(f"{noted}\n")
     member.turns(is_on=False)
     assert (member.register.state.is_on, member.kept.read_text()) == (applies, "ON\n")
-    member.restart()
     assert member.turns(is_on=False) == []
 
 
-def test_a_full_volume_does_not_stop_the_events(member: FakeEventMember) -> None:
-    member.kept.with_suffix(".new").symlink_to("/dev/full")
-    member.note(phase="bootstrapping", **{"scheduler-new": ""})
+def test_a_full_volume_does_not_stop_the_events(
+    member: FakeEventMember, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    fill_volume(monkeypatch)
+    member.note(activity="bootstrapping", is_scheduler_new=True)
     assert member.turns(2, is_on=False) == ["switch", "start", "apply"]
 
 
@@ -174,14 +178,14 @@ def test_a_younger_member_claims_only_after_the_older_one_has_had_its_time(membe
 
 def test_the_runner_records_its_starts_before_an_older_member_takes_over(runner: FakeEventMember) -> None:
     assert runner.turns(2, wanted="m1") == ["stop", "record", "want -", "m2 to m1"]
-    assert not runner.files.has("runs-events")
+    assert not runner.state.runs_events
 
 
-def test_a_single_writer_takes_the_events_and_releases_them(member: FakeEventMember) -> None:
-    member.restart(has_single_writer=True)
-    member.files.flag("writer", is_set=True)
+def test_a_single_writer_takes_the_events_and_releases_them(tmp_path: Path) -> None:
+    member = FakeEventMember(tmp_path, has_single_writer=True)
+    member.state.is_writer = True
     assert member.turns(2, runner="m1") == ["m1 to m2", "start", "apply"]
-    member.files.flag("writer", is_set=False)
+    member.state.is_writer = False
     assert member.turns(2) == ["stop", "record", "want m1", "m2 to -"]
 
 
@@ -198,39 +202,32 @@ def test_only_the_runner_waits_before_it_leaves(
 
     monkeypatch.setattr(events, "wait_for", wait_for)
     member.turns(runner="m2" if is_runner else "m1")
-    events.hand_over_events(member.files)
+    events.hand_over_events(member.state)
     assert done == ["stop", "record", "want m1", "m2 to -"] * is_runner
     assert member.turns(runner="-", wanted="m2") == []
 
 
 def test_a_member_without_quorum_runs_no_events(runner: FakeEventMember) -> None:
-    runner.note(status="initialized no u")
+    runner.note(notified=notified("initialized no"))
     assert runner.turns(2) == ["stop"]
-    runner.note(status="synced yes u")
+    runner.note(notified=notified("synced yes"))
     assert runner.turns() == ["start", "apply"]
 
 
 def test_a_standby_does_not_switch_the_cluster_off(runner: FakeEventMember) -> None:
     runner.register.table.with_name("galera_swarm_read_only.frm").touch()
     runner.turns(2, scheduler=OFF)
-    assert (runner.register.state.is_on, runner.files.has("runs-events")) == (True, False)
+    assert (runner.register.state.is_on, runner.state.runs_events) == (True, False)
 
 
-def test_a_new_supervisor_leaves_the_scheduler_running(runner: FakeEventMember) -> None:
-    runner.restart()
-    assert runner.turns() == []
-
-
-def test_a_new_supervisor_follows_what_was_set_in_its_absence(runner: FakeEventMember) -> None:
-    runner.restart()
+def test_a_manual_switch_on_the_runner_applies_to_the_cluster(runner: FakeEventMember) -> None:
     runner.turns(2, scheduler=OFF)
-    assert (runner.register.state.is_on, runner.files.has("runs-events")) == (False, False)
+    assert (runner.register.state.is_on, runner.state.runs_events) == (False, False)
 
 
 def test_an_interrupted_stop_is_not_a_manual_switch(runner: FakeEventMember) -> None:
     runner.register.errors["stop"] = LOST
     runner.turns(wanted="m1")
-    runner.restart()
     runner.turns(2)
     assert runner.register.state == Reading(runner="m1", is_on=True)
 

@@ -11,7 +11,12 @@ from galera_swarm.services.supervisor.memory_rules import MIB
 from galera_swarm.services.supervisor.sql import SqlError
 from providers.galera.reports import parse_report
 from tests.unit.services.supervisor.fake_kernel import RESERVE, FakeLoadedServer
-from tests.unit.services.supervisor.fakes import DENIED, LOST, FakeSession
+from tests.unit.services.supervisor.fakes import (
+    DENIED,
+    LOST,
+    FakeSession,
+    fill_directory,
+)
 
 
 def burst(server: FakeLoadedServer, sessions: int, statements: list[float], seconds: float) -> None:
@@ -71,7 +76,7 @@ def test_a_session_that_cannot_be_killed_frees_nothing(tmp_path: Path) -> None:
     server.take(2, 110)
     server.wait(1)
     assert server.killed == [2]
-    assert "migration" not in server.files.read("incident")
+    assert "migration" not in server.state.incident
 
 
 def test_our_own_sessions_and_long_rollbacks_are_left_out(tmp_path: Path) -> None:
@@ -89,18 +94,20 @@ def test_the_account_that_held_most_is_named(tmp_path: Path, account: str) -> No
     for id_, size, owner in ((1, 30, "shop"), (2, 20, account), (3, 20, account)):
         server.take(id_, size, account=owner)
     server.wait(1)
-    report, shown = parse_report(server.files.read("incident")), account.replace("\n", "?")
+    report, shown = parse_report(server.state.incident), account.replace("\n", "?")
     assert report.code == "memory-short"
     assert (
         f"2 session(s) of the account {shown} that had allocated about 40 MiB, and sessions of 1 other"
         in report.text
     )
-    assert server.files.read("ended_for_memory").partition(" ")[2] == shown
+    assert server.state.ended_for_memory[1] == shown
 
 
-def test_sessions_are_ended_although_no_file_can_be_written(tmp_path: Path) -> None:
+def test_sessions_are_ended_although_no_file_can_be_written(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     server = FakeLoadedServer(tmp_path, 100)
-    (tmp_path / "memory.new").mkdir()
+    fill_directory(monkeypatch)
     server.take(1, 120)
     server.wait(1)
     assert server.killed == [1]
@@ -111,22 +118,22 @@ def test_a_silent_server_is_flagged_and_asked_again(tmp_path: Path) -> None:
     server.error = LOST
     server.take(1, 120)
     server.wait(1)
-    assert server.files.read("memory_short")
+    assert server.state.is_memory_short
     server.error = None
     server.wait(0.5)
     assert server.killed == [1]
-    assert not server.files.read("memory_short")
+    assert not server.state.is_memory_short
 
 
 def test_the_flag_outlasts_the_server_until_the_next_one_starts(tmp_path: Path) -> None:
     server = FakeLoadedServer(tmp_path, -10)
-    server.files.run = ""
+    server.state.server_pid = 0
     server.wait(3)
-    assert server.files.read("memory_short")
-    server.files.run = "next/8"
-    server.files.flag("was_primary", is_set=False)
+    assert server.state.is_memory_short
+    server.state.server_pid = 8
+    server.state.was_primary = False
     server.wait(1)
-    assert not server.files.read("memory_short")
+    assert not server.state.is_memory_short
 
 
 def test_the_session_is_open_only_while_memory_may_soon_be_short(tmp_path: Path) -> None:

@@ -44,7 +44,7 @@ SPARE = {
 
 @pytest.mark.parametrize(("files", "megabytes"), SPARE.values(), ids=SPARE)
 def test_spare_memory(tmp_path: Path, files: dict[str, str], megabytes: int) -> None:
-    memory = kernel_with(files, tmp_path).memory("7")
+    memory = kernel_with(files, tmp_path).memory(7)
     assert memory
     assert memory.spare == megabytes << 10
 
@@ -52,10 +52,10 @@ def test_spare_memory(tmp_path: Path, files: dict[str, str], megabytes: int) -> 
 @pytest.mark.parametrize("status", [{}, {"8/status": "State:\tZ (zombie)\n"}])
 def test_a_dead_server_has_no_figures(tmp_path: Path, status: dict[str, str]) -> None:
     kernel = kernel_with(machine(1000) | status, tmp_path)
-    assert kernel.memory("8") is None
-    assert not kernel.faults("8", 0).by_thread
+    assert kernel.memory(8) is None
+    assert not kernel.faults(8, 0).by_thread
 
 
 def test_the_faults_of_threads_with_any_name(tmp_path: Path) -> None:
     files = {"7/task/8/stat": "8 (a) b) R 1 1 1 0 -1 0 1000 0 5\n", "7/task/9/ended": ""}
-    assert kernel_with(files, tmp_path).faults("7", 0).by_thread == {8: 1000}
+    assert kernel_with(files, tmp_path).faults(7, 0).by_thread == {8: 1000}

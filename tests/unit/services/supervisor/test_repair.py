@@ -1,6 +1,5 @@
 """A member that differs from the writer takes no readers, avoids the writer role, and resyncs on order."""
 
-import os
 from dataclasses import replace
 
 import pytest
@@ -10,17 +9,21 @@ from galera_swarm.services.supervisor.member import Member, View
 from galera_swarm.services.supervisor.repair import Repair
 from galera_swarm.services.supervisor.rules import Answer, Policy, Stage, Step, choose_step, questions
 from galera_swarm.services.supervisor.sql import SqlError
-from tests.unit.services.supervisor.fakes import LOST, FakeMember, FakeSession
+from tests.unit.services.supervisor.fakes import LOST, FakeMember, FakeSession, notified
 
 ORDERS = Orders(cluster="history", different=["m2"], resync="own-id", donor="m1")
 
 
 def follow(member, reply):
+    """Return the donors from which it asks to be resynced."""
     stored = [(reply.as_json(),)] if isinstance(reply, Orders) else reply
     status = [("wsrep_local_state_uuid", "history"), ("wsrep_gcomm_uuid", "own-id")]
     session = FakeSession({"SELECT value": stored, "SHOW": status})
-    member.note(server_pid=str(os.getpid()))
-    Repair(member.files, session, lambda: member.seen.append(member.answer("/reader"))).follow_orders()
+    donors = []
+    Repair(
+        member.state, session, lambda: member.seen.append(member.answer("/reader")), donors.append
+    ).follow_orders()
+    return donors
 
 
 @pytest.mark.parametrize("end", [Orders(cluster="history"), [], SqlError(1146, "No table")])
@@ -34,7 +37,7 @@ def test_readers_are_turned_away_and_then_closed_until_the_repair(tmp_path, end)
 
 
 def test_as_the_last_resort_it_still_serves_the_writer_port(tmp_path):
-    member = FakeMember(tmp_path, writer="")
+    member = FakeMember(tmp_path, stage=Stage.WRITER)
     follow(member, ORDERS)
     assert (member.answer("/writer"), member.seen) == ("200 Synced", [])
 
@@ -46,14 +49,13 @@ def test_as_the_last_resort_it_still_serves_the_writer_port(tmp_path):
         ({"resync": "its id before the SST"}, {}, ""),
         ({"cluster": "that of the backup"}, {}, ""),
         ({"donor": "gone"}, {}, ""),
-        ({}, {"writer": ""}, ""),
-        ({}, {"status": "joined yes u"}, ""),
+        ({}, {"stage": Stage.WRITER}, ""),
+        ({}, {"notified": notified("joined yes")}, ""),
     ],
 )
 def test_it_resyncs_only_as_a_follower_whose_donor_is_there(tmp_path, changes, notes, donor):
     member = FakeMember(tmp_path, **notes)
-    follow(member, replace(ORDERS, **changes))
-    assert member.files.read("resync-request") == donor
+    assert follow(member, replace(ORDERS, **changes)) == donor.split()
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,29 @@ from pathlib import Path
 
 import pytest
 
+from galera_swarm.services.supervisor.member import Drain
 from galera_swarm.services.supervisor.rules import UNREACHABLE, Stage
-from tests.unit.services.supervisor.fakes import VIEW, FakeMember
+from tests.unit.services.supervisor.fakes import (
+    VIEW,
+    FakeMember,
+    notified,
+    polled,
+)
+
+_CHANGES: dict[str, dict[str, object]] = {
+    "read-only": {"last_poll": polled("no read only")},
+    "stalled": {"stall": (404, "lock")},
+    "locked": {"stall": (404, "paused"), "lock_spares_writer": True},
+    "drained": {"drain": Drain.ALL},
+    "readers-drained": {"drain": Drain.READERS},
+    "stopped": {"activity": "stopping"},
+    "disconnected": {"notified": notified("disconnecting no")},
+    "non-primary": {"notified": notified("synced no")},
+    "smaller-view": {"view_now": VIEW.rpartition(",")[0]},
+    "lost-quorum": {"has_lost_quorum": True},
+    "events": {"runs_events": True},
+    "no-events": {"runs_events": False},
+}
 
 
 class Turns(FakeMember):
@@ -20,26 +41,22 @@ class Turns(FakeMember):
         return " ".join(self.seen)
 
     def writer(self) -> None:
-        self.note(writer="", reserved="")
-        self.server.is_writable = True
-        self.start()
+        self.reach(Stage.WRITER)
+        self.seen.clear()
         self.poll("UP", "2", "200")
 
     def says(self, question: str, status: str) -> None:
         self.statuses[question] = int(status)
 
-    def write(self, name: str, *words: str) -> None:
-        self.note(**{name: " ".join(words)})
-
-    def remove(self, name: str) -> None:
-        (self.files.run_dir / name).unlink()
+    def gets(self, change: str) -> None:
+        self.note(**_CHANGES[change])
 
     def set(self, name: str, value: str = "yes") -> None:
         assert hasattr(self.server, name)
         setattr(self.server, name, value == "yes")
 
-    def on_catch_up(self, name: str, *words: str) -> None:
-        self.server.on_catch_up = lambda: self.write(name, *words)
+    def on_catch_up(self, change: str) -> None:
+        self.server.on_catch_up = lambda: self.gets(change)
 
     def poll(self, state: str, sessions: str, status: str) -> None:
         self.balancers.record("10.0.0.5", "/writer", int(status), f"{state}; scur={sessions}/9; qcur=0")
@@ -50,34 +67,38 @@ class Turns(FakeMember):
         self._act()
         if (before, self.role.stage) == (Stage.FOLLOWER, Stage.CANDIDATE):
             self._act()
-        states = {"cut": self.role.is_cut, **{name: self.files.has(name) for name in ("writer", "reserved")}}
+        states = {
+            "cut": self.role.is_cut,
+            "writer": self.state.is_writer,
+            "reserved": self.state.has_reserved,
+        }
         assert (states["writer"], states["reserved"]) == (self.role.is_writer, self.role.has_reserved)
         state = next((name for name, holds in states.items() if holds), "free")
         self.seen.append(state + ("+writes" if self.policy.is_enforced and self.server.is_writable else ""))
 
     def _act(self) -> None:
-        member = self.files.observe()
+        member = self.state.observe()
         asked = self.role.questions(member)
         self.role.act(member, None if asked is None else {it: self.statuses["".join(it)] for it in asked})
 
 
 _YIELDS = "writer; says old/ 200; turn 0"
-_LOCKED = "writer; write locked yes; write stalled 404 paused"
+_LOCKED = "writer; gets locked"
 _RULES = {
-    "1: it cannot serve": ("write serves 1 no read only; turn 0", "free"),
-    "1: it stalls": ("writer; write stalled 404 lock; turn 0", "reserved"),
+    "1: it cannot serve": ("gets read-only; turn 0", "free"),
+    "1: it stalls": ("writer; gets stalled; turn 0", "reserved"),
     "1: a client has locked it": (f"{_LOCKED}; turn 0", "writer"),
     "1: it is locked, and a younger member took over while it was silent": (
         f"{_LOCKED}; says young/reserved {UNREACHABLE}; turn 0; says young/reserved 409; turn 1",
         "writer reserved",
     ),
-    "1: it stops": ("writer; write draining leaving; turn 0", "reserved"),
-    "1: its server stops": ("writer; write phase stopping; turn 0", "reserved"),
-    "1: its server disconnects": ("writer; write status disconnecting no u; turn 0", "reserved"),
+    "1: it stops": ("writer; gets drained; turn 0", "reserved"),
+    "1: its server stops": ("writer; gets stopped; turn 0", "reserved"),
+    "1: its server disconnects": ("writer; gets disconnected; turn 0", "reserved"),
     "2: an older member serves": ("says old/ 200; turn 0", "free"),
-    "3: only its readers leave": ("writer; write draining handing-over; turn 0", "writer"),
+    "3: only its readers leave": ("writer; gets readers-drained; turn 0", "writer"),
     "4: it drains, and is the last": (
-        "write draining handing-over; turn 0; says young/ 503; turn 0; turn 0",
+        "gets readers-drained; turn 0; says young/ 503; turn 0; turn 0",
         "free reserved writer",
     ),
     "5: an older member has sessions": ("says old/reserved 409; turn 0; turn 99", "free free"),
@@ -104,7 +125,7 @@ _RULES = {
         "reserved closes reserved kills free kills free",
     ),
     "local readers get no time without quorum": (
-        f"set has_readers; write status synced no u; {_YIELDS}",
+        "set has_readers; writer; gets non-primary; says old/ 200; turn 0",
         "kills reserved",
     ),
     "the sessions end": (
@@ -134,29 +155,25 @@ _SINGLE_WRITER = {
         "reserved reserved writer+writes",
     ),
     "its backlog holds another view": (
-        f"on_catch_up view_now {VIEW.rpartition(',')[0]}; turn 0; turn 0; turn 0",
+        "on_catch_up smaller-view; turn 0; turn 0; turn 0",
         "reserved reserved writer+writes",
     ),
     "it loses quorum as it catches up": ("on_catch_up lost-quorum; turn 0; turn 0", "reserved reserved"),
     "sessions write until they end": (f"{_YIELDS}; {_UNUSED}; turn 1", "reserved+writes free"),
     "it cannot be made read-only": (
-        f"set is_frozen; {_YIELDS}; {_UNUSED}; turn 99; set is_frozen no; turn 99",
+        f"writer; set is_frozen; says old/ 200; turn 0; {_UNUSED}; turn 99; set is_frozen no; turn 99",
         "reserved+writes reserved+writes free",
     ),
     "its events stop first": (
-        f"write runs-events; {_YIELDS}; {_UNUSED}; turn 1; remove runs-events; turn 2",
+        f"gets events; {_YIELDS}; {_UNUSED}; turn 1; gets no-events; turn 2",
         "reserved+writes closes reserved+writes free",
     ),
     "it has lost quorum": (
-        "writer; write lost-quorum; turn 0; turn 1",
+        "writer; gets lost-quorum; turn 0; turn 1",
         "reserved writer+writes",
     ),
     "a follower was made writable": ("says old/ 200; turn 0; set is_writable; turn 2", "free free"),
     "an operator makes the writer read-only": ("writer; set is_writable no; turn 9", "writer"),
-    "its supervisor died in a handover": (
-        f"{_YIELDS}; start; turn 1; {_UNUSED}; turn 2",
-        "reserved+writes reserved+writes free",
-    ),
 }
 
 
@@ -166,10 +183,12 @@ def test_only_a_single_writer_accepts_writes(tmp_path: Path, steps: str, states:
 
 
 @pytest.mark.parametrize(("steps", "waits"), [("turn 0", False), ("set is_frozen; turn 0", True)])
-def test_notify_waits_until_a_former_writer_is_read_only(tmp_path: Path, steps: str, *, waits: bool) -> None:
+def test_a_notification_waits_until_a_former_writer_is_read_only(
+    tmp_path: Path, steps: str, *, waits: bool
+) -> None:
     member = Turns(tmp_path, is_enforced=True)
-    member.play(f"writer; write lost-quorum; {steps}")
-    assert member.files.has("lost-quorum") == waits
+    member.play(f"writer; gets lost-quorum; {steps}")
+    assert member.state.has_lost_quorum == waits
 
 
 @pytest.mark.parametrize(("is_enforced", "states"), [(False, "free free"), (True, "reserved writer+writes")])
@@ -184,10 +203,9 @@ def test_without_load_balancers_only_a_single_writer_is_chosen(
     assert " ".join(member.seen) == states
 
 
-def test_a_new_supervisor_gives_the_load_balancers_time_to_check(tmp_path: Path) -> None:
+def test_a_writer_that_no_load_balancer_checks_gives_up_its_role(tmp_path: Path) -> None:
     member = Turns(tmp_path)
-    member.play("writer")
+    member.play("writer; turn 4")
     member.balancers_clock.now = 99
-    member.turn("4")
     member.turn("6")
     assert member.seen == ["writer", "free"]

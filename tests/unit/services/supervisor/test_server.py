@@ -34,6 +34,10 @@ class Watched:
             self.session, lambda: self.run, self.closed.append, keeps_sync_wait=keeps_sync_wait
         )
 
+    def become_writable(self) -> None:
+        assert self.server.accept_writes()
+        self.session.statements.clear()
+
     def claim(self, *, or_refused: bool = True) -> str:
         if not self.server.catch_up(or_refused=or_refused):
             return "waits"
@@ -128,8 +132,8 @@ def test_queries_are_rejected_only_until_it_is_read_only(
     read_only: Rows | SqlError, rejects: str, statements: str
 ) -> None:
     it = Watched()
+    it.become_writable()
     it.session.replies |= {"read_only = ON": read_only, "@@wsrep_reject": [(rejects,)]}
-    it.server.assume_writer()
     assert it.server.refuse_writes()
     it.session.replies["read_only = ON"] = []
     it.server.stay_read_only()
@@ -138,7 +142,7 @@ def test_queries_are_rejected_only_until_it_is_read_only(
 
 def test_a_commit_that_is_under_way_is_waited_for() -> None:
     it = Watched()
-    it.server.assume_writer()
+    it.become_writable()
     it.committing = [(7, "192.0.2.1:1")]
     assert not it.server.refuse_writes()
     it.committing = []

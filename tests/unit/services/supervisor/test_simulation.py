@@ -12,7 +12,7 @@ from galera_swarm.services.supervisor.member import Member
 from galera_swarm.services.supervisor.role import WriterRole
 from galera_swarm.services.supervisor.rules import Step
 from galera_swarm.services.supervisor.server import Server
-from tests.unit.services.supervisor.fake_galera import FakeNode, FakeRunFiles, ViolationError
+from tests.unit.services.supervisor.fake_galera import FakeNode, FakeState, ViolationError
 from tests.unit.services.supervisor.simulation import History
 
 HISTORIES = 1000
@@ -41,7 +41,7 @@ def _never_waits(original: Callable[..., Step], *arguments: Any) -> Step:
 
 
 def _observes_once(original: Callable[..., None], self: WriterRole, member: Member) -> None:
-    with mock.patch.object(FakeRunFiles, "observe", return_value=member):
+    with mock.patch.object(FakeState, "observe", return_value=member):
         original(self, member)
 
 
@@ -57,7 +57,6 @@ _PLANTED: dict[str, tuple[object, str, Callable[..., object], str]] = {
     "no second observation of the view": (WriterRole, "_claim", _observes_once, "two writers"),
     "no fence": (FakeNode, "passes_fence", _succeeds, "two writers"),
     "a former writer stays writable": (Server, "refuse_writes", _succeeds, "two writers"),
-    "a new supervisor takes its server for read-only": (Server, "assume_writer", _succeeds, "two writers"),
     "a restart goes unnoticed": (FakeNode, "tell_of_restart", _succeeds, "no writer"),
     "the writer stays read-only": (Server, "accept_writes", _succeeds, "no writer"),
 }

@@ -5,21 +5,23 @@ from unittest.mock import patch
 
 import pytest
 
-from galera_swarm.services.supervisor.run_files import RunFiles
 from galera_swarm.services.supervisor.slow_log import SlowLog
-from tests.unit.services.supervisor.fakes import LOST, FakeSession
+from tests.unit.services.supervisor.fakes import (
+    LOST,
+    FakeSession,
+    fake_state,
+    fill_volume,
+)
 
 
 class FakeLoggingMember:
     """Its server logs to own.log, which may have 4 bytes."""
 
     def __init__(self, root: Path) -> None:
-        self.files = RunFiles("m2", root, root / "data")
-        self.keep, self.log = self.files.keep_dir, root / "data/own.log"
-        self.keep.mkdir(parents=True)
-        self.files.flag("was_primary", is_set=True)
+        self.state = fake_state(root, was_primary=True)
+        self.keep, self.log = self.state.volume.keep, root / "data/own.log"
         self.session = FakeSession({"SELECT": [(1, "own.log")]})
-        self._slow_log = SlowLog(self.files, self.session, 4)
+        self._slow_log = SlowLog(self.state, self.session, 4)
 
     def turns(self, count: int = 1) -> None:
         for _ in range(count):
@@ -71,20 +73,22 @@ def test_a_new_name_is_noted_within_twelve_turns_without_its_links(
 
 
 def test_the_server_is_asked_once_it_has_joined_and_until_it_answers(member: FakeLoggingMember) -> None:
-    member.files.flag("was_primary", is_set=False)
+    member.state.was_primary = False
     member.turns()
     assert member.session.statements == []
-    member.files.flag("was_primary", is_set=True)
+    member.state.was_primary = True
     member.session.login_errors = [LOST]
     member.turns(2)
     assert (member.keep / "slow-log").exists()
 
 
-def test_a_full_volume_does_not_prevent_the_rotation(member: FakeLoggingMember) -> None:
-    (member.keep / "slow-log.new").symlink_to("/dev/full")
+def test_a_full_volume_does_not_prevent_the_rotation(
+    member: FakeLoggingMember, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    fill_volume(monkeypatch)
     member.log.write_text("large")
     member.turns()
-    assert sorted(path.name for path in member.keep.iterdir()) == ["slow-log.1", "slow-log.new"]
+    assert sorted(path.name for path in member.keep.iterdir()) == ["slow-log.1"]
 
 
 @pytest.mark.parametrize("is_overfull", [False, True])

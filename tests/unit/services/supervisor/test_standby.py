@@ -1,4 +1,4 @@
-"""How a member follows the table that makes its cluster read-only. The role and the files are real."""
+"""How a member follows the table that makes its cluster read-only. The role and the state are real."""
 
 import os
 from contextlib import nullcontext
@@ -8,8 +8,10 @@ from typing import Any
 import pytest
 
 from galera_swarm.services.supervisor import demotion
+from galera_swarm.services.supervisor.member import Mark
+from galera_swarm.services.supervisor.rules import Stage
 from galera_swarm.services.supervisor.standby import Standby
-from tests.unit.services.supervisor.fakes import TIMED_OUT, FakeMember, FakeSession, Rows
+from tests.unit.services.supervisor.fakes import TIMED_OUT, FakeMember, FakeSession, Rows, notified
 
 _NAMES = {
     demotion.DEMOTE: "demotes",
@@ -54,15 +56,11 @@ class Following(FakeMember):
 
     failing = ""
 
-    def start(self) -> None:
-        super().start()
-        account = FakeAccount(self)
-        self.standby = Standby(self.files, self.role, self.clock, root=account, mysql=account)
-
     def play(self, steps: str) -> str:
-        self.table = self.files.data_dir / "mysql/galera_swarm_read_only.frm"
+        account = FakeAccount(self)
+        self.standby = Standby(self.state, self.role, self.clock, root=account, mysql=account)
+        self.table = self.state.volume.data / "mysql/galera_swarm_read_only.frm"
         self.table.parent.mkdir(parents=True)
-        self.note(server_pid=str(os.getpid()), epoch="first")
         self.server.is_writable = not self.policy.is_enforced or self.role.is_writer
         for step in steps.split(";"):
             name, *arguments = step.split()
@@ -79,8 +77,17 @@ class Following(FakeMember):
     def data(self, table: str, text: str) -> None:
         self.table.with_name(f"{table}.MAD").write_bytes(b"\0\xff" + text.encode())
 
-    def write(self, name: str, *words: str) -> None:
-        self.note(**{name: " ".join(words)})
+    def mark(self, mark: str) -> None:
+        self.state.mark = Mark(mark)
+
+    def reports(self, *words: str) -> None:
+        self.state.notified = notified(" ".join(words))
+
+    def lose_quorum(self) -> None:
+        self.state.has_lost_quorum = True
+
+    def restart(self) -> None:
+        self.state.epoch = "second"
 
     def set(self, name: str, value: str = "yes") -> None:
         assert hasattr(self.server, name)
@@ -95,10 +102,7 @@ class Following(FakeMember):
         self.seen.clear()
 
     def claim(self) -> None:
-        for _ in range(3):
-            member = self.files.observe()
-            self.role.act(member, dict.fromkeys(self.role.questions(member) or (), 503))
-        assert self.role.is_writer
+        self.reach(Stage.WRITER)
         self._note_state()
 
     def turn(self, second: str = "0") -> None:
@@ -108,12 +112,12 @@ class Following(FakeMember):
 
     def _note_state(self) -> None:
         """In brackets: the mark, and whether clients can write."""
-        state = [self.files.mark(), "writes" * self.server.is_writable]
+        state = [self.state.mark, "writes" * self.server.is_writable]
         self.seen.append(f"[{' '.join(filter(None, state))}]")
 
 
-_STARTED = "set is_writable no; write read-only starting"
-_NO_QUORUM = "write status synced no u"
+_STARTED = "set is_writable no; mark starting"
+_NO_QUORUM = "reports synced no"
 _CLOSES = "demotes disconnects confirms [on]"
 _ALL_WRITE = {
     "no table": ("turn; set is_writable no; turn 99", "[writes] []"),
@@ -124,33 +128,29 @@ _ALL_WRITE = {
     "it has started read-only": (f"{_STARTED}; create; turn", "demotes confirms [on]"),
     "its server has restarted": (f"closed; {_STARTED}; turn", "demotes confirms [on]"),
     "its peers' answers were outdated": (f"{_STARTED}; turn", "restores [writes]"),
-    "it has yet to get the table": (f"{_STARTED}; write status joiner yes u; turn", "[starting]"),
+    "it has yet to get the table": (f"{_STARTED}; reports joiner yes; turn", "[starting]"),
     "the demotion fails": (
         "create; fail demotes; turn; fail; turn",
         f"demotes [switching writes] {_CLOSES}",
     ),
     "read_only fails": ("create; set is_frozen; turn", "demotes disconnects [switching writes]"),
     "its row fails": ("create; fail confirms; turn; fail; turn", f"{_CLOSES} demotes confirms [on]"),
-    "its supervisor died before the sessions ended": (
-        "create; fail demotes; turn; fail; set is_writable no; start; turn",
+    "it became read-only before the sessions ended": (
+        "create; fail demotes; turn; fail; set is_writable no; turn",
         f"demotes [switching writes] {_CLOSES}",
     ),
-    "its supervisor died afterwards": ("closed; start; turn", "demotes confirms [on]"),
-    "it opens while its supervisor is dead": (
-        "closed; drop; start; turn; turn",
-        "restores [writes] [writes]",
-    ),
+    "the table is dropped": ("closed; drop; turn; turn", "restores [writes] [writes]"),
     "it opens before the accounts are restored": (
-        "closed; drop; fail restores; turn; fail; start; turn",
+        "closed; drop; fail restores; turn; fail; turn",
         "restores [switching writes] restores [writes]",
     ),
     "it loses quorum": (
-        f"closed; {_NO_QUORUM}; turn; turn; write status synced yes u; turn; {_NO_QUORUM}; turn",
+        f"closed; {_NO_QUORUM}; turn; turn; reports synced yes; turn; {_NO_QUORUM}; turn",
         "stops [on] [on] [on] stops [on]",
     ),
     "a cluster that is no standby loses quorum": (f"{_NO_QUORUM}; turn", "[writes]"),
     "restored data has marks": (
-        "data db galera-swarm-demoted; turn; turn 99; write epoch second; turn 99",
+        "data db galera-swarm-demoted; turn; turn 99; restart; turn 99",
         "restores [writes] [writes] restores [writes]",
     ),
     "data has the role of 0.5.0": (
@@ -173,12 +173,11 @@ _ONE_WRITES = {
     ),
     "a follower closes its sessions too": ("create; turn", _CLOSES),
     "a standby's writer": ("closed; claim; drop; turn", "[on] restores [writes]"),
-    "its supervisor is dead": ("closed; claim; drop; start; turn", "[on] restores [writes]"),
     "it is the writer only afterwards": ("closed; drop; turn; claim", "restores [] [writes]"),
     "it is the writer just before": ("closed; drop; claim; turn", "[on] restores [writes]"),
-    "only the role has seen the table": ("create; claim; drop; turn", "[] restores [writes]"),
+    "only the role has seen the table": ("create; claim; drop; turn", "[new] restores [writes]"),
     "the writer has lost quorum": (
-        "closed; claim; drop; write lost-quorum; turn",
+        "closed; claim; drop; lose_quorum; turn",
         "[on] restores [switching]",
     ),
     "the writer cannot be opened": (
@@ -202,8 +201,8 @@ def test_a_follower_opens_after_a_standby_only_if_all_write(
     tmp_path: Path, writers: str, *, switches: bool
 ) -> None:
     member = Following(tmp_path, is_enforced=writers == "one")
-    member.play("set is_writable no; write read-only on; turn")
-    assert (member.server.is_writable, member.files.has("read-only")) == (switches, False)
+    member.play("set is_writable no; mark on; turn")
+    assert (member.server.is_writable, member.state.is_standby) == (switches, False)
 
 
 @pytest.mark.parametrize(

@@ -2,14 +2,18 @@
 
 import asyncio
 import hashlib
-import os
 from pathlib import Path
 
 import pytest
 
 from galera_swarm.services.supervisor.sql import SqlError
 from galera_swarm.services.supervisor.trust import ProxyTrust
-from tests.unit.services.supervisor.fakes import BALANCER, LOST, FakeMember, FakeSession
+from tests.unit.services.supervisor.fakes import (
+    BALANCER,
+    LOST,
+    FakeMember,
+    FakeSession,
+)
 
 REFUSED = "404 does not accept client addresses from this load balancer"
 
@@ -21,9 +25,9 @@ def credential(address: str = BALANCER, token: str = "token") -> str:  # noqa: S
 
 class Trusting(FakeMember):
     def __init__(self, root: Path) -> None:
-        super().__init__(root, server_pid=str(os.getpid()), epoch="first")
+        super().__init__(root, epoch="first")
         self.session = FakeSession()
-        self.trust = ProxyTrust(self.files, self.balancers, lambda: self.session)
+        self.trust = ProxyTrust(self.state, self.balancers, lambda: self.session)
 
     def networks(self) -> list[str]:
         """Update the trust, and return every value that the server has been given."""
@@ -55,12 +59,12 @@ def test_a_wrong_credential_gets_no_trust(member: Trusting, sent: str) -> None:
 
 
 def test_a_check_fails_while_the_server_cannot_be_told(member: Trusting) -> None:
-    member.note(server_pid="")
+    member.note(server_pid=0)
     assert member.answer("/", {"balancer": credential()}) == REFUSED
 
 
 def test_a_member_that_does_not_serve_says_so(member: Trusting) -> None:
-    member.note(phase="parked")
+    member.note(activity="parked")
     assert member.answer("/", {"balancer": credential()}) == "503 parked"
 
 

@@ -1,13 +1,18 @@
 """The restart of a running server that does not answer SQL."""
 
-import os
 from signal import SIGKILL, SIGTERM
 
 import pytest
 
 from galera_swarm.services.supervisor.sql import SqlError
 from galera_swarm.services.supervisor.watchdog import Watchdog
-from tests.unit.services.supervisor.fakes import LOST, FakeMember, FakePeers
+from tests.unit.services.supervisor.fakes import (
+    LOST,
+    PID,
+    FakeMember,
+    FakePeers,
+    notified,
+)
 
 WITHOUT_US, WITH_US = (f"member=m1 phase=primary view={view}" for view in ("m1,m3", "m1,m2,m3"))
 PARKED = "member=m1 phase=parked view=m1,m3"
@@ -17,15 +22,14 @@ LONG = (0, 20, 40, 60, 80, 800)
 
 class FakeSilence:
     def __init__(self, root, peer=WITHOUT_US, **notes):
-        self.member = FakeMember(root, server_pid=str(os.getpid()), **notes)
-        self.peers, self.error, self.signals = FakePeers(peer), LOST, []
+        self.member = FakeMember(root, **notes)
+        self.peers, self.error, self.signals = FakePeers(peer), LOST, self.member.signals
         self.watchdog = Watchdog(
-            files=self.member.files,
+            state=self.member.state,
             ping=self._ping,
             peers=self.peers,
             clock=self.member.clock,
             sleep=lambda _: None,
-            kill=lambda *sent: self.signals.append(sent),
         )
 
     def _ping(self):
@@ -50,14 +54,14 @@ def test_an_evicted_server_is_restarted_after_a_minute_without_an_answer(tmp_pat
     server = FakeSilence(tmp_path)
     server.error = SqlError(code, "Silent")
     assert not server.is_restarted(0, 20)
-    server.member.note(status="connected no u")
+    server.member.note(notified=notified("connected no"))
     assert not server.is_restarted(59)
     assert server.is_restarted(60, 65)
-    assert (server.signals, server.member.files.has("step_down")) == (
-        [(os.getpid(), SIGTERM), (os.getpid(), SIGKILL)],
+    assert (server.signals, server.member.state.steps_down) == (
+        [(PID, SIGTERM), (PID, SIGKILL)],
         True,
     )
-    assert "has not answered SQL for 60 s (" in server.member.files.read("reason")
+    assert "has not answered SQL for 60 s (" in server.member.state.reason
 
 
 @pytest.mark.parametrize("peer", [WITH_US, PARKED, ""])
@@ -67,19 +71,13 @@ def test_a_server_that_is_still_in_the_view_has_ten_minutes(tmp_path, peer):
     assert server.is_restarted(600)
 
 
-@pytest.mark.parametrize("notes", [{"phase": "stopping"}, {"step_down": ""}])
+@pytest.mark.parametrize("notes", [{"activity": "stopping"}, {"steps_down": True}])
 def test_a_stopping_server_is_left_alone(tmp_path, notes):
     assert not FakeSilence(tmp_path, **notes).is_restarted(*LONG)
 
 
-def test_a_later_supervisor_ends_a_server_that_has_survived(tmp_path):
-    assert FakeSilence(tmp_path).is_restarted(0, 60)
-    assert FakeSilence(tmp_path).is_restarted(0, 60)
-
-
 def test_a_server_that_was_never_primary_may_still_be_receiving_data(tmp_path):
-    server = FakeSilence(tmp_path, status="joiner yes u")
-    (tmp_path / "was_primary").unlink()
+    server = FakeSilence(tmp_path, notified=notified("joiner yes"), was_primary=False)
     assert not server.is_restarted(*LONG)
 
 
@@ -90,9 +88,9 @@ def test_the_minute_begins_again(tmp_path, between):
     if between == "an answer":
         server.error = None
     else:
-        server.member.note(**{"epoch": "next"} if between == "a restart" else {"phase": "stopping"})
+        server.member.note(**{"epoch": "next"} if between == "a restart" else {"activity": "stopping"})
     server.is_restarted(40)
-    server.member.note(phase="joining")
+    server.member.note(activity="joining")
     server.error = LOST
     assert not server.is_restarted(60, 80, 99)
 

@@ -7,21 +7,22 @@ from unittest.mock import Mock
 import pytest
 
 from galera_swarm.services.supervisor import work
-from galera_swarm.services.supervisor.run_files import RunFiles
 from providers.galera.work import recent_work
+from tests.unit.services.supervisor.fakes import (
+    fake_state,
+)
 
 
 class FakeWorker:
     """A member whose one process has the PID 7."""
 
     def __init__(self, root: Path) -> None:
-        self.root, self.files, self.turn = root, RunFiles("galera-1", root, root), 1000
+        self.root, self.state, self.turn = root, fake_state(root, "galera-1", epoch="0a1b"), 1000
         self.process = root / "proc/7"
         self.process.mkdir(parents=True)
         (root / "proc/8").mkdir()  # This one has just ended.
-        (root / "epoch").write_text("0a1b\n")
         self.log: list[str] = []
-        self.report = work.WorkReport(self.files, root / ".sst", root / "proc")
+        self.report = work.WorkReport(self.state, root / ".sst", root / "proc")
 
     def reports(
         self, name: str = "mariadbd", *, ticks: int = 0, size: int = 1 << 20, reads: int = 0, samples: int = 3
@@ -60,21 +61,21 @@ def test_what_counts_as_progress(member: FakeWorker, ticks: int, size: int, coun
     [("recovering", 2), ("stopping", 2), ("primary", 0), ("nonprimary", 0), ("failed", 0), ("joining", 0)],
 )
 def test_serving_and_failing_are_no_progress(member: FakeWorker, phase: str, count: int) -> None:
-    (member.root / "phase").write_text(phase)
+    member.state.activity = phase
     assert len(member.reports()) == count
-    assert member.files.has("worked") == bool(count)
+    assert bool(member.state.worked) == bool(count)
 
 
 def test_a_joiners_reads_count(member: FakeWorker) -> None:
-    (member.root / "phase").write_text("joining")
+    member.state.activity = "joining"
     assert len(member.reports(reads=1 << 20)) == 2
 
 
 def test_a_stop_for_an_election_counts_but_not_the_serving_before_it(member: FakeWorker) -> None:
     member.reports()
-    (member.root / "phase").write_text("primary")
+    member.state.activity = "primary"
     member.reports()
-    (member.root / "step_down").touch()
+    member.state.steps_down = True
     assert len(member.reports()) == 2
 
 
@@ -91,4 +92,4 @@ def test_the_report_names_the_member_its_start_and_the_time(member: FakeWorker) 
     before = int(time.time())
     text = "mysqld is working: 1001 MiB read or written, 500 s of CPU"
     assert member.reports("mysqld", ticks=50, samples=2) == [(text, "galera-1", "0a1b")]
-    assert before <= int(member.files.read("worked")) <= time.time()
+    assert before <= member.state.worked <= time.time()

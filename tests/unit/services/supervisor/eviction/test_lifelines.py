@@ -1,22 +1,32 @@
 """When a member may evict a peer. tests/e2e/galera_service/test_eviction.py shows the effect on Galera."""
 
-import os
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 
 import pytest
 
+from galera_swarm.services.agent_common.waiting import wait_for
+from galera_swarm.services.supervisor.election.ballot import Ballot
+from galera_swarm.services.supervisor.eviction import lifelines
 from galera_swarm.services.supervisor.eviction.lifelines import Lifelines, knock
-from galera_swarm.services.supervisor.eviction.rules import Knock
+from galera_swarm.services.supervisor.eviction.rules import Knock, may_evict
+from galera_swarm.services.supervisor.exchange.addresses import Addresses
+from galera_swarm.services.supervisor.exchange.listener import Listener
+from galera_swarm.services.supervisor.exchange.peers import Peers
+from galera_swarm.services.supervisor.exchange.protocol import Exchange
+from galera_swarm.services.supervisor.flavors.options import provider_options
 from galera_swarm.services.supervisor.member import Peer
-from galera_swarm.services.supervisor.peers import Exchange
 from galera_swarm.services.supervisor.provider import Provider
+from galera_swarm.services.supervisor.settings import Paths, Settings
 from galera_swarm.services.supervisor.sql import SqlError
-from tests.unit.services.galera.shell import FakePeers
-from tests.unit.services.supervisor.fakes import FakeMember, FakeSession
-from tests.unit.services.supervisor.shell_peer import serving
+from tests.unit.services.supervisor.fakes import (
+    FakeMember,
+    FakeSession,
+    fake_state,
+    notified,
+)
 
 
 def peer(letter):
@@ -29,23 +39,44 @@ def peer(letter):
 
 
 class FakeSurvivor:
-    def __init__(self, root, members="abc", alive="c", **notes):
+    """port: on which its peers listen. chosen: the user's provider options."""
+
+    def __init__(self, root, members="abc", alive="c", port=0, chosen=""):
+        self.state, self.session = FakeMember(root).state, FakeSession()
+        self.see(members, alive)
+        peers = Peers(self.state, Exchange("test", "token"), Addresses(self.state), lambda _: (), 2, port)
+        options = provider_options(Settings(provider_options=chosen), Paths())
+        self.lifelines = Lifelines(self.state, peers, Provider(lambda: self.session, options), lambda _: None)
+
+    def see(self, members, alive):
         view = ",".join(f"{each.uuid}/{each.name}/{each.address}:3306" for each in map(peer, members))
-        self.files = FakeMember(
-            root,
-            view_now=f"history {view}",
-            exchange_token="token",
-            epoch="01",
-            server_pid=str(os.getpid()),
-            **notes,
-        ).files
-        (root / "my.cnf").write_text('wsrep_provider_options="evs.join_retrans_period=PT0.3S;"\n')
-        self.session = FakeSession()
-        self.lifelines = Lifelines(
-            self.files, Exchange(self.files, "test"), Provider(lambda: self.session), lambda _: None
-        )
-        for letter in alive:
-            self.files.flag(f"lifeline-{peer(letter).uuid}", is_set=True)
+        self.state.view_now = f"history {view}"
+        self.state.lifelines = frozenset(peer(letter).uuid for letter in alive)
+
+
+@contextmanager
+def serving(state, token="token"):  # noqa: S107 -- a fake
+    """Let that member answer one request, and yield its port."""
+    listener = Listener(
+        state=state,
+        exchange=Exchange("test", token),
+        addresses=Addresses(state),
+        ballot=Ballot(state),
+        answer=lambda _: {"member": state.name},
+    )
+
+    def serve():
+        with server.accept()[0] as connection:
+            listener.serve(connection)
+
+    with socket.create_server(("127.0.0.1", 0)) as server, ThreadPoolExecutor() as pool:
+        server.settimeout(20)
+        served = pool.submit(serve)
+        try:
+            yield server.getsockname()[1]
+        finally:
+            state.has_exited.set()
+        served.result(20)
 
 
 @pytest.mark.parametrize(
@@ -64,9 +95,13 @@ class FakeSurvivor:
     ],
 )
 def test_the_rules(tmp_path, members, alive, evicted, status, allowed):
-    survivor = FakeSurvivor(
-        tmp_path, members, alive, evicted=evicted and peer(evicted).uuid, status=f"{status} u"
-    )
+    survivor = FakeSurvivor(tmp_path, "abcde", "bcde")
+    for earlier in map(peer, evicted):
+        survivor.lifelines.evict(earlier)
+        assert survivor.session.matching(f"evs.evict={earlier.uuid}")
+    survivor.session.statements.clear()
+    survivor.see(members, alive)
+    survivor.state.notified = notified(status)
     survivor.lifelines.evict(peer("b"))
     assert bool(survivor.session.matching(f"evs.evict={peer('b').uuid}")) == allowed
 
@@ -74,33 +109,21 @@ def test_the_rules(tmp_path, members, alive, evicted, status, allowed):
 def test_of_two_that_die_together_only_one_is_evicted(tmp_path, monkeypatch):
     """Without a lock, both threads would decide before either has recorded its peer."""
     survivor, both = FakeSurvivor(tmp_path, "abcde", "bcde"), threading.Barrier(2, timeout=0.1)
-    write = survivor.files.write
 
-    def write_together(name, text):
+    def decide_together(*arguments, **facts):
         with suppress(threading.BrokenBarrierError):
             both.wait()
-        write(name, text)
+        return may_evict(*arguments, **facts)
 
-    monkeypatch.setattr(survivor.files, "write", write_together)
+    monkeypatch.setattr(lifelines, "may_evict", decide_together)
     with ThreadPoolExecutor() as pool:
         list(pool.map(survivor.lifelines.evict, map(peer, "bc")))
     assert len(survivor.session.matching("evs.evict=0")) == 1
 
 
-def test_a_new_supervisor_has_no_lifelines(tmp_path):
-    FakeSurvivor(tmp_path)
-    survivor = FakeSurvivor(tmp_path, alive="")
-    survivor.lifelines.evict(peer("b"))
-    assert survivor.session.statements == []
-
-
 @pytest.mark.parametrize(("chosen", "period"), [("", "PT0.3S"), ("evs.join_retrans_period=PT1S;", "PT1S")])
 def test_an_eviction_clears_the_list_and_restores_the_members_own_period(tmp_path, chosen, period):
-    survivor = FakeSurvivor(tmp_path)
-    options = (
-        FakePeers(tmp_path).member("m2", "10.0.0.1").run("provider_options", GALERA_PROVIDER_OPTIONS=chosen)
-    )
-    survivor.files.write("my.cnf", f'wsrep_provider_options="{options}"')
+    survivor = FakeSurvivor(tmp_path, chosen=chosen)
     survivor.lifelines.evict(peer("b"))
     assert [statement.split("'")[1] for statement in survivor.session.statements] == [
         f"evs.evict={peer('b').uuid}",
@@ -169,24 +192,16 @@ def test_only_the_peers_refusal_counts_as_one(monkeypatch):
 )
 def test_a_closed_lifeline_counts_only_after_the_peer_has_signed_its_name(tmp_path, name, token, counts):
     """The peer's server has already exited, so the peer answers, and closes the lifeline."""
-    other = FakePeers(tmp_path).member(name, "10.0.0.2")
-    (other.run_dir / "exchange_token").write_text(token)
-    os.mkfifo(other.run_dir / "server_alive")
-    with serving(other) as port:
-        assert FakeSurvivor(tmp_path).lifelines.await_closed(peer("b"), port) == counts
+    with serving(fake_state(tmp_path / "peer", name), token) as port:
+        assert FakeSurvivor(tmp_path, port=port).lifelines.await_closed(peer("b")) == counts
 
 
-def test_a_lifeline_counts_while_its_peer_is_primary(tmp_path, monkeypatch):
-    survivor, other = FakeSurvivor(tmp_path), FakePeers(tmp_path).member("galera-b", "10.0.0.2")
-    (other.run_dir / "phase").write_text("primary\n")
-    os.mkfifo(other.run_dir / "server_alive")
-    flag, is_alive = survivor.files.flag, threading.Event()
-    monkeypatch.setattr(
-        survivor.files, "flag", lambda name, is_set: (flag(name, is_set=is_set), is_set and is_alive.set())
-    )
-    with serving(other) as port, ThreadPoolExecutor() as pool:
-        with open(other.run_dir / "server_alive", "rb+", buffering=0):
-            ended = pool.submit(survivor.lifelines.await_closed, peer("b"), port)
-            assert is_alive.wait(20)
+def test_a_lifeline_counts_while_its_peer_is_primary(tmp_path):
+    other = fake_state(tmp_path / "peer", "galera-b", activity="primary", has_exited=threading.Event())
+    with ThreadPoolExecutor() as pool, serving(other) as port:
+        survivor = FakeSurvivor(tmp_path, port=port)
+        ended = pool.submit(survivor.lifelines.await_closed, peer("b"))
+        assert wait_for(lambda: peer("b").uuid in survivor.state.lifelines, 20, every=0.005)
+        other.has_exited.set()
         assert ended.result(20)
-    assert not survivor.files.has(f"lifeline-{peer('b').uuid}")
+    assert survivor.state.lifelines == {peer("c").uuid}

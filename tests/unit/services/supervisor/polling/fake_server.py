@@ -1,6 +1,5 @@
 """A real poller and client, whose server, clock and peers are fakes."""
 
-import os
 from contextlib import nullcontext
 from pathlib import Path
 
@@ -8,7 +7,8 @@ from galera_swarm.services.supervisor.kernel import Kernel
 from galera_swarm.services.supervisor.polling.client import Client
 from galera_swarm.services.supervisor.polling.poller import Poller
 from galera_swarm.services.supervisor.sql import Login, SqlError
-from tests.unit.services.supervisor.fakes import FakeClock, FakeMember
+from galera_swarm.services.supervisor.state import OfRun
+from tests.unit.services.supervisor.fakes import PID, FakeClock, FakeMember, polled
 
 SYNCED = {
     "wsrep_cluster_status": "Primary",
@@ -46,17 +46,34 @@ class FakeConnection:
 class FakeServer:
     """answer: the values, an error, or a function of the login that returns one. others: their statuses."""
 
-    def __init__(self, root: Path, last="yes Synced", *, has_single_writer=False, has_tls=False):
-        self.member = FakeMember(root, serves=f"1 {last}" if last else "", server_pid="7")
-        self.files, self.clock = self.member.files, FakeClock()
+    def __init__(
+        self,
+        root: Path,
+        last="yes Synced",
+        *,
+        has_single_writer=False,
+        has_tls=False,
+        has_extra_port=False,
+        **notes,
+    ):
+        self.member = FakeMember(root, last_poll=polled(last) if last else OfRun().last_poll, **notes)
+        self.state, self.clock = self.member.state, FakeClock()
         self.answer, self.others, self.asked, self.connections = SYNCED, [200], 0, []
         self.listens, self.ticks_per_poll, self._ticks = True, 0, 0
-        (root / "7").mkdir()
+        self._stat = root / f"{PID}/stat"
+        self._stat.parent.mkdir()
         logins = [Login(user, 'pass"word\\') for user in USERS]
-        client = Client(self.files, self._connect, logins, lambda: self.listens, has_tls=has_tls)
+        client = Client(
+            self.state,
+            self._connect,
+            logins,
+            lambda: self.listens,
+            has_tls=has_tls,
+            has_extra_port=has_extra_port,
+        )
         kernel = Kernel(root, proc=str(root))
         self.poller = Poller(
-            self.files, client, kernel, self._ask, self.clock, has_single_writer=has_single_writer
+            self.state, client, kernel, self._ask, self.clock, has_single_writer=has_single_writer
         )
 
     def answer_to(self, login):
@@ -78,14 +95,10 @@ class FakeServer:
         """Return the health and its reason."""
         self.answer = answer or self.answer
         self._ticks += self.ticks_per_poll
-        (self.files.run_dir / "7/stat").write_text(f"7 (a) b) S {'0 ' * 11}{self._ticks} 0\n")
+        self._stat.write_text(f"{PID} (a) b) S {'0 ' * 11}{self._ticks} 0\n")
         self.poller.turn()
-        result = self.files.last_poll()
+        result = self.state.last_poll
         return f"{result.health} {result.reason}"
 
     def healths(self, answers) -> list[str]:
         return [self.poll(answer).split()[0] for answer in answers]
-
-    def open_news(self) -> int:
-        os.mkfifo(self.files.run_dir / "news")
-        return os.open(self.files.run_dir / "news", os.O_RDWR | os.O_NONBLOCK)

@@ -1,4 +1,4 @@
-"""The poll's session, and the logins that it leaves for the member's scripts."""
+"""The poll's session, and the logins that it leaves for the image's programs."""
 
 import socket
 import stat
@@ -9,8 +9,10 @@ import pytest
 from galera_swarm.services.supervisor import sql
 from galera_swarm.services.supervisor.polling.answers import Down, Failure
 from galera_swarm.services.supervisor.polling.client import Client
-from galera_swarm.services.supervisor.run_files import RunFiles
 from galera_swarm.services.supervisor.sql import Login, SqlError
+from tests.unit.services.supervisor.fakes import (
+    fake_state,
+)
 from tests.unit.services.supervisor.polling.fake_server import EXPIRED, FULL, LATE, SYNCED, USERS, FakeServer
 
 _PASSWORD = 'password="pass\\"word\\\\"'
@@ -60,7 +62,7 @@ def test_a_passing_error_does_not_leave_the_polls_with_an_administrator(tmp_path
 
 
 def test_the_extra_port_is_used_from_90_percent_until_below_80(tmp_path):
-    server, used = FakeServer(tmp_path), []
+    server, used = FakeServer(tmp_path, has_extra_port=True), []
     (tmp_path / "crowded.cnf").touch()
     for connections in (89, 90, 80, 79, 89):
         server.poll(SYNCED | {"Threads_connected": str(connections)})
@@ -70,8 +72,7 @@ def test_the_extra_port_is_used_from_90_percent_until_below_80(tmp_path):
 
 @pytest.mark.parametrize(("refused", "user"), [("", "root"), ("root", "galera_swarm_agent")])
 def test_a_full_server_is_polled_on_the_extra_port(tmp_path, refused, user):
-    server, crowded = FakeServer(tmp_path), tmp_path / "crowded.cnf"
-    crowded.touch()
+    server, crowded = FakeServer(tmp_path, has_extra_port=True), tmp_path / "crowded.cnf"
     full = SYNCED | {"Threads_connected": "100"}
     server.answer = lambda login: FULL if login.on_socket else EXPIRED if login.user == refused else full
     assert [server.poll(), server.poll()] == ["yes full of clients", "yes Synced"]
@@ -85,6 +86,15 @@ def test_a_full_server_is_polled_on_the_extra_port(tmp_path, refused, user):
     assert stat.S_IMODE(crowded.stat().st_mode) == 0o600
 
 
+def test_the_next_server_is_polled_on_the_socket_again(tmp_path):
+    server = FakeServer(tmp_path, has_extra_port=True)
+    server.poll(FULL)
+    assert server.state.is_crowded
+    server.member.note(server_pid=0, activity="stopping")
+    server.poll()
+    assert (server.state.is_crowded, (tmp_path / "crowded.cnf").read_text()) == (False, "")
+
+
 def test_a_flavor_without_an_extra_port_stays_on_the_socket(tmp_path):
     server = FakeServer(tmp_path)
     assert server.healths([FULL, SYNCED]) == ["yes", "yes"]
@@ -96,7 +106,7 @@ def test_pymysql_tells_a_silent_server_from_one_that_is_gone(tmp_path, monkeypat
     """The second poll finds the socket's backlog full."""
     monkeypatch.chdir(tmp_path)  # The path of a socket must be short.
     connect, logins = partial(sql.connect, "socket", seconds=0.01), [Login(user, "") for user in USERS]
-    client = Client(RunFiles("m", tmp_path, tmp_path), connect, logins, lambda: False, has_tls=False)
+    client = Client(fake_state(tmp_path), connect, logins, lambda: False, has_tls=False, has_extra_port=False)
     with socket.socket(socket.AF_UNIX) as silent:
         silent.bind("socket")
         silent.listen(0)

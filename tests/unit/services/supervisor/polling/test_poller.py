@@ -1,13 +1,13 @@
 """What the polls conclude, also when the server is desynced, overloaded or behind, or refuses our login."""
 
-import os
-import select
+from unittest.mock import Mock
 
 import pytest
 
+from galera_swarm.services.supervisor.member import Mark
 from galera_swarm.services.supervisor.polling.answers import Flow
 from galera_swarm.services.supervisor.sql import SqlError
-from tests.unit.services.supervisor.fakes import fill_directory
+from tests.unit.services.supervisor.fakes import fill_directory, notified
 from tests.unit.services.supervisor.polling.fake_server import (
     DONOR,
     EXPIRED,
@@ -46,28 +46,26 @@ def test_the_first_poll(tmp_path, answer, result):
 
 
 @pytest.mark.parametrize(
-    ("is_single", "file", "result"),
-    [(False, "other", "no read only"), (False, "read-only", "yes Synced"), (True, "other", "yes Synced")],
+    ("is_single", "mark", "result"),
+    [(False, None, "no read only"), (False, Mark.NEW, "yes Synced"), (True, None, "yes Synced")],
 )
-def test_a_read_only_member_serves_in_a_standby_or_beside_a_single_writer(tmp_path, is_single, file, result):
-    (tmp_path / file).touch()
-    assert FakeServer(tmp_path, has_single_writer=is_single).poll(READ_ONLY) == result
+def test_a_read_only_member_serves_in_a_standby_or_beside_a_single_writer(tmp_path, is_single, mark, result):
+    assert FakeServer(tmp_path, has_single_writer=is_single, mark=mark).poll(READ_ONLY) == result
 
 
 @pytest.mark.parametrize("begins", [True, False])
 def test_a_member_serves_while_a_standby_ends_or_begins(tmp_path, begins):
-    server = FakeServer(tmp_path)
-    server.files.flag("read-only", is_set=not begins)
-    assert server.poll(lambda _: server.files.flag("read-only", is_set=begins) or READ_ONLY) == "yes Synced"
+    before, after = (None, Mark.NEW) if begins else (Mark.CLOSED, None)
+    server = FakeServer(tmp_path, mark=before)
+    assert server.poll(lambda _: server.member.note(mark=after) or READ_ONLY) == "yes Synced"
 
 
 def test_only_a_changed_result_wakes_the_role(tmp_path):
     server, woken = FakeServer(tmp_path, last=""), []
-    news = server.open_news()
     for answer in (SYNCED, SYNCED, READ_ONLY):
+        server.state.wake_role = Mock()
         server.poll(answer)
-        woken.append(bool(select.select([news], [], [], 0)[0] and os.read(news, 64)))
-    os.close(news)
+        woken.append(server.state.wake_role.called)
     assert woken == [True, False, True]
 
 
@@ -135,8 +133,8 @@ def test_a_donor_gets_no_new_clients_while_its_queue_stays_long(tmp_path):
 
 
 def test_a_writer_that_a_dump_has_locked_is_not_behind(tmp_path):
-    (tmp_path / "writer").touch()
-    assert FakeServer(tmp_path).healths([DONOR | {"wsrep_local_recv_queue": "5000"}] * 12) == ["yes"] * 12
+    server = FakeServer(tmp_path, is_writer=True)
+    assert server.healths([DONOR | {"wsrep_local_recv_queue": "5000"}] * 12) == ["yes"] * 12
 
 
 @pytest.mark.parametrize(("others", "last"), [([203, 200], "no"), ([203, 503], "spare")])
@@ -158,8 +156,8 @@ def test_a_member_that_catches_up_after_a_lock_keeps_its_sessions(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("answers", "file"),
-    [([DONOR], "other"), ([SYNCED], "relaxed"), ([SYNCED] * 2, "other")],
+    ("answers", "relaxed"),
+    [([DONOR], None), ([SYNCED], (16, 4)), ([SYNCED] * 2, None)],
     ids=["global", "table", "DDL"],
 )
 @pytest.mark.parametrize(
@@ -172,10 +170,9 @@ def test_a_member_that_catches_up_after_a_lock_keeps_its_sessions(tmp_path):
     ],
     ids=["truncated", "cut off", "back, but behind", "back"],
 )
-def test_a_locked_member_learns_from_its_log_that_it_was_cut_off(tmp_path, answers, file, log, health):
-    (tmp_path / file).touch()
+def test_a_locked_member_learns_from_its_log_that_it_was_cut_off(tmp_path, answers, relaxed, log, health):
     (tmp_path / "mariadbd.log").write_text(f"{log} (TO: 7)\n")
-    assert FakeServer(tmp_path).healths(answers)[-1] == health
+    assert FakeServer(tmp_path, relaxed=relaxed).healths(answers)[-1] == health
 
 
 @pytest.mark.parametrize(
@@ -219,11 +216,11 @@ def test_when_flow_control_may_be_restored(tmp_path, second, has_caught_up):
 
 def test_a_stall_is_withdrawn_when_the_position_advances(tmp_path):
     server = FakeServer(tmp_path)
-    server.member.note(stalled="404 stalled")
+    server.member.note(stall=(404, "stalled"))
     server.healths([SYNCED, LATE, SYNCED])
-    assert server.files.has("stalled")
+    assert server.state.stall
     server.poll(SYNCED | {"wsrep_last_committed": "11"})
-    assert not server.files.has("stalled")
+    assert not server.state.stall
 
 
 def test_a_server_that_does_not_answer_keeps_its_position(tmp_path):
@@ -231,7 +228,7 @@ def test_a_server_that_does_not_answer_keeps_its_position(tmp_path):
     server.healths([SYNCED | {"wsrep_flow_control_active": "true"}])
     assert server.poller.progress.flow is Flow.PAUSED
     server.poll(LATE)
-    assert server.files.read("progress").split()[1:] == ["10", "mute"]
+    assert server.state.progress[1:] == (10, "mute")
 
 
 @pytest.mark.parametrize(("listed", "is_set"), [("", False), ("a-uuid", True)])
@@ -243,23 +240,24 @@ def test_an_evicted_member_is_noticed(tmp_path, listed, is_set):
 
 def test_a_joiner_is_polled_at_once_when_it_is_synced_and_not_without_quorum(tmp_path):
     server = FakeServer(tmp_path, last="")
-    server.member.note(status="joined yes u")
+    server.member.note(notified=notified("joined yes"))
     assert server.healths([JOINED, SYNCED]) == ["no", "no"], "the second poll is not due"
-    server.member.note(status="synced yes u")
+    server.member.note(notified=notified("synced yes"))
     assert server.poll() == "yes Synced"
-    server.member.note(status="connected no u")
+    server.member.note(notified=notified("connected no"))
     assert server.poll(READ_ONLY) == "yes Synced"
     assert not server.poller.is_current()
     assert not any(connection.is_open for connection in server.connections)
 
 
-def test_a_full_directory_freezes_neither_the_result_nor_the_position(tmp_path):
+def test_a_full_directory_freezes_neither_the_result_nor_the_position(tmp_path, monkeypatch):
     server = FakeServer(tmp_path)
     server.poll(DONOR)
-    fill_directory(server.files)
+    fill_directory(monkeypatch)
     answer = READ_ONLY | {"wsrep_last_committed": "11"}
     assert server.poll(lambda login: answer if login.user == "root" else EXPIRED) == "no read only"
-    assert [line.split()[1:] for line in server.files.lines("progress")] == [["11", "free"]]
+    assert server.state.progress[1:] == (11, "free")
+    assert (tmp_path / "serves").read_text().partition(" ")[2] == "no read only\n"
 
 
 @pytest.mark.parametrize(

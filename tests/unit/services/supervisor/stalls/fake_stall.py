@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from signal import SIGKILL
 from types import SimpleNamespace
+from uuid import UUID
 
 from galera_swarm.services.supervisor.counters import Disk, Thread
 from galera_swarm.services.supervisor.polling.answers import Flow, Progress
@@ -12,7 +13,13 @@ from galera_swarm.services.supervisor.provider import Provider
 from galera_swarm.services.supervisor.stalls.examiner import Examiner
 from galera_swarm.services.supervisor.stalls.rules import SAMPLE_SECONDS
 from galera_swarm.services.supervisor.stalls.server import StalledServer
-from tests.unit.services.supervisor.fakes import DENIED, LOST, FakeMember, FakeSession
+from tests.unit.services.supervisor.fakes import (
+    DENIED,
+    LOST,
+    PID,
+    FakeMember,
+    FakeSession,
+)
 
 AHEAD, LEVEL = "applied=20 flow=paused", "applied=10 flow=paused"
 _LOCK = "Waiting for table metadata lock"
@@ -43,7 +50,7 @@ class FakeStall:
     flow: str
     others: list[str]
     clients: list[tuple] = field(default_factory=list)
-    state: int = 4
+    local_state: int = 4
     queue: int = 0
     log: str = ""
     has_left: str = ""
@@ -52,13 +59,12 @@ class FakeStall:
     kilobytes: int = 1 << 20
 
     def __post_init__(self):
-        self.member = FakeMember(self.root, server_pid="100")
-        self.files, self.done, self.step, self._shown = self.member.files, [], 0, ""
-        self.files.running_server = lambda: "epoch/100"
-        self.files.log.write_text(self.log)
-        self.files.keep_dir.mkdir(parents=True)
+        self.member = FakeMember(self.root)
+        self.state, self.done, self.step, self._shown = self.member.state, [], 0, ""
+        self.state.kill = lambda *sent: self._note("kill" if sent == (PID, SIGKILL) else f"sends {sent}")
+        self.state.log.write_text(self.log)
         self.view = ",".join(["m2", *(f"p{n}" for n in range(len(self.others)))])
-        (self.files.keep_dir / "view").write_text(f"uuid 5 {self.view}{self.has_left}\n")
+        self.state.volume.write("view", f"{UUID(int=1)} 5 {self.view}{self.has_left}")
         self._left = ["stalled", *self.samples.split()]
         progress = Progress(position=10, flow=Flow(self.flow), backlog=3, is_suspect=True, is_stuck=True)
         self.poller = SimpleNamespace(
@@ -78,16 +84,15 @@ class FakeStall:
         )
 
     def examine(self, kernel=None) -> str:
-        server = StalledServer(self.files, lambda: self.session, Provider(lambda: self.session))
+        server = StalledServer(self.state, lambda: self.session, Provider(lambda: self.session, ""))
         self.examiner = Examiner(
-            files=self.files,
+            state=self.state,
             poller=self.poller,
             server=server,
             kernel=kernel or self,
             ask_peers=self.ask_peers,
             sleep=self.sleep,
             patience=self.patience,
-            kill=lambda *sent: self._note("kill" if sent == (100, SIGKILL) else f"sends {sent}"),
         )
         self.poller.has_progress.set()
         self.examiner.turn()
@@ -99,7 +104,8 @@ class FakeStall:
 
     def _note(self, event):
         """A changed report comes first."""
-        report = self.files.read("stalled") + " tolerated" * self.files.has("locked")
+        is_tolerated = self.state.lock_spares_writer is not None
+        report = " ".join(map(str, self.state.stall or ())) + " tolerated" * is_tolerated
         changed = [report or "applying"] if report != self._shown else []
         self._shown = report
         self.done += [f"{self.step}: {text}" for text in (*changed, event) if text]
@@ -118,7 +124,7 @@ class FakeStall:
         return LOST if sample == "late" else [row(1, "mysql"), applier, *self.clients]
 
     def _status(self):
-        values = {"last_committed": 10, "local_state": self.state, "local_recv_queue": self.queue}
+        values = {"last_committed": 10, "local_state": self.local_state, "local_recv_queue": self.queue}
         return [(f"wsrep_{name}".encode(), str(value).encode()) for name, value in values.items()]
 
     def threads(self, pid, ids=()):

@@ -6,9 +6,13 @@ import pytest
 
 from galera_swarm.services.agent_common.locks import IS_LOCKED
 from galera_swarm.services.supervisor.kernel import Kernel
+from galera_swarm.services.supervisor.member import Drain
 from galera_swarm.services.supervisor.stalls.server import RELAXED_FLOW_LIMIT
 from providers.galera.reports import parse_report
-from tests.unit.services.supervisor.fakes import DENIED, fill_directory
+from tests.unit.services.supervisor.fakes import (
+    DENIED,
+    fill_directory,
+)
 from tests.unit.services.supervisor.stalls.fake_stall import (
     AHEAD,
     COMMIT,
@@ -104,18 +108,18 @@ def test_a_member_without_space_is_examined_without_a_backlog(tmp_path, kilobyte
 def test_it_stays_where_leaving_could_cost_the_quorum_or_help_nobody(tmp_path, others, keeps_weight, status):
     stall = FakeStall(tmp_path, FULL, "pausing", others, keeps_weight=keeps_weight)
     assert stall.examine() == f"2: {status} disk-full"
-    assert not {"left_stalled", "step_down", "stalled"} & {path.name for path in tmp_path.iterdir()}
+    assert (stall.state.leaves_stalled, stall.state.steps_down, stall.state.stall) == (False, False, None)
     assert bool(stall.session.matching("pc.weight=1")) == keeps_weight
 
 
 def test_it_announces_that_it_leaves_before_it_asks_its_peers(tmp_path):
     stall, announced = FakeStall(tmp_path, FULL, "pausing", [AHEAD, AHEAD]), []
     ask = stall.ask_peers
-    stall.ask_peers = lambda: announced.append(stall.files.has("left_stalled")) or ask()
+    stall.ask_peers = lambda: announced.append(stall.state.leaves_stalled) or ask()
     stall.examine()
     assert announced == [False, True]
-    assert all(map(stall.files.has, ("left_stalled", "step_down")))
-    assert (stall.files.phase(), parse_report(stall.files.read("incident")).code) == ("stopping", "disk-full")
+    assert (stall.state.leaves_stalled, stall.state.steps_down) == (True, True)
+    assert (stall.state.phase(), parse_report(stall.state.incident).code) == ("stopping", "disk-full")
 
 
 def test_it_stays_if_its_position_advances_while_it_asks(tmp_path):
@@ -123,7 +127,7 @@ def test_it_stays_if_its_position_advances_while_it_asks(tmp_path):
     ask = stall.ask_peers
 
     def ask_and_advance():
-        if stall.files.has("left_stalled"):
+        if stall.state.leaves_stalled:
             stall.poller.progress = replace(stall.poller.progress, position=11)
         return ask()
 
@@ -144,10 +148,10 @@ def test_the_second_of_two_stalled_members_learns_from_a_peer_that_the_first_has
 
 
 def test_a_desynced_member_only_leaves_the_pool(tmp_path):
-    assert FakeStall(tmp_path, HANGS * 3, "free", [AHEAD, AHEAD], state=2).examine() == "2: 404 paused"
+    assert FakeStall(tmp_path, HANGS * 3, "free", [AHEAD, AHEAD], local_state=2).examine() == "2: 404 paused"
 
 
-GLOBAL_LOCK = {"state": 2, "log": "WSREP: Desyncing and pausing the provider\n"}
+GLOBAL_LOCK = {"local_state": 2, "log": "WSREP: Desyncing and pausing the provider\n"}
 TOLERATED = "2: 404 stalled-lock tolerated"
 
 
@@ -156,15 +160,16 @@ TOLERATED = "2: 404 stalled-lock tolerated"
     [
         (LOCKED * 5, {}, TOLERATED),
         (HANGS * 3, GLOBAL_LOCK, "2: 404 paused tolerated"),
-        (HANGS, {"state": 2, "log": GLOBAL_LOCK["log"] + "resuming provider at 7\n"}, "2: 404 paused"),
+        (HANGS, {"local_state": 2, "log": GLOBAL_LOCK["log"] + "resuming provider at 7\n"}, "2: 404 paused"),
         (LOCKED * 5, {"clients": [COMMIT, DUMP]}, TOLERATED),
         (LOCKED * 5, {"clients": [WAITING_DDL, COMMIT, DUMP]}, TOLERATED),
     ],
     ids=["table", "global", "ended", "dump", "DDL behind a dump"],
 )
 def test_a_clients_lock_is_tolerated(tmp_path, samples, facts, done):
-    assert FakeStall(tmp_path, samples, "free", [AHEAD], **facts).examine() == done
-    assert not (tmp_path / "locked").exists()
+    stall = FakeStall(tmp_path, samples, "free", [AHEAD], **facts)
+    assert stall.examine() == done
+    assert stall.state.lock_spares_writer is None
 
 
 SESSIONS = "5: sessions, 6: sessions, 7: 503 stalled-lock"
@@ -195,11 +200,11 @@ def test_waiting_writes_get_no_grace_period_although_no_peer_is_paused(
 def test_a_stall_stays_recorded_until_ddl_runs_or_the_position_advances(tmp_path, clients, done):
     stall = FakeStall(tmp_path, "stalled stalled work work work", "free", [AHEAD], clients)
     assert stall.examine() == done
-    assert [parse_report(line).code for line in stall.files.log.read_text().splitlines()] == [
+    assert [parse_report(line).code for line in stall.state.log.read_text().splitlines()] == [
         "stalled",
         "applying",
     ]
-    assert not stall.files.has("reason")
+    assert not stall.state.reason
 
 
 @pytest.mark.parametrize(
@@ -215,8 +220,8 @@ def test_a_stall_stays_recorded_until_ddl_runs_or_the_position_advances(tmp_path
 def test_a_clients_lock_beyond_its_limits_costs_the_sessions(tmp_path, samples, others, facts, done, reason):
     stall = FakeStall(tmp_path, samples, "free", others, **facts)
     assert stall.examine().startswith(done)
-    assert f"sessions because {reason}" in stall.files.read("incident")
-    assert not stall.files.has("locked")
+    assert f"sessions because {reason}" in stall.state.incident
+    assert stall.state.lock_spares_writer is None
 
 
 def test_a_lock_cannot_stay_if_flow_control_does(tmp_path):
@@ -236,21 +241,22 @@ def test_only_clients_are_closed_and_no_ddl_that_is_already_replicated(tmp_path)
     assert stall.session.matching("KILL") == ["KILL CONNECTION 30", "KILL CONNECTION 31"]
 
 
-@pytest.mark.parametrize(("file", "text"), [("gives", "10.0.0.9"), ("draining", "handing-over")])
-def test_the_pause_of_a_transfer_or_backup_is_no_clients_lock(tmp_path, file, text):
-    (tmp_path / file).write_text(f"{text}\n")
-    assert FakeStall(tmp_path, HANGS, "free", [AHEAD], **GLOBAL_LOCK).examine() == "2: 404 paused"
+@pytest.mark.parametrize("notes", [{"joiner": "10.0.0.9"}, {"drain": Drain.READERS}])
+def test_the_pause_of_a_transfer_or_backup_is_no_clients_lock(tmp_path, notes):
+    stall = FakeStall(tmp_path, HANGS, "free", [AHEAD], **GLOBAL_LOCK)
+    stall.member.note(**notes)
+    assert stall.examine() == "2: 404 paused"
 
 
 @pytest.mark.parametrize("was_writer", [True, False])
 def test_a_member_that_becomes_the_writer_while_it_is_locked_yields(tmp_path, was_writer):
     stall, keeps = FakeStall(tmp_path, LOCKED, "free", [AHEAD]), []
-    stall.files.flag("writer", is_set=was_writer)
+    stall.state.is_writer = was_writer
     sleep = stall.sleep
 
     def claim(seconds):
-        stall.files.flag("writer", is_set=True)
-        keeps.append(stall.files.observe().is_locked)
+        stall.state.is_writer = True
+        keeps.append(stall.state.observe().is_locked)
         sleep(seconds)
 
     stall.sleep = claim
@@ -258,7 +264,7 @@ def test_a_member_that_becomes_the_writer_while_it_is_locked_yields(tmp_path, wa
     assert keeps[-1] == was_writer
 
 
-def test_flow_control_is_relaxed_for_a_table_lock_and_restored_by_any_supervisor(tmp_path):
+def test_flow_control_is_relaxed_for_a_table_lock_and_restored_after_it(tmp_path):
     stall = FakeStall(tmp_path, LOCKED, "free", [AHEAD])
     stall.examine()
     stall.poller.progress = replace(stall.poller.progress, is_stuck=False, has_caught_up=True)
@@ -267,19 +273,8 @@ def test_flow_control_is_relaxed_for_a_table_lock_and_restored_by_any_supervisor
         *(f"'gcs.fc_limit={RELAXED_FLOW_LIMIT}'", "5"),
         *("'gcs.fc_limit=16'", "4"),
     ]
-    assert not stall.files.has("relaxed")
+    assert not stall.state.is_relaxed
     assert f"gcs.fc_limit = {RELAXED_FLOW_LIMIT};" in IS_LOCKED
-
-
-def test_a_new_supervisor_keeps_the_report_of_a_stall_until_it_has_examined_it(tmp_path):
-    stall = FakeStall(tmp_path, HANGS, "free", [LEVEL])
-    stall.member.note(stalled="404 stalled", left_stalled="", reason="stalled")
-    stuck, stall.poller.progress = stall.poller.progress, replace(stall.poller.progress, is_stuck=False)
-    stall.examine()
-    assert (stall.files.has("stalled"), stall.files.has("left_stalled")) == (True, False)
-    stall.poller.progress = stuck
-    stall.examine()
-    assert not any(map(stall.files.has, ("stalled", "reason")))
 
 
 @pytest.mark.parametrize(
@@ -290,36 +285,36 @@ def test_a_running_member_reports_a_full_volume(tmp_path, kilobytes, log):
     stall = FakeStall(tmp_path, "", "free", [], kilobytes=kilobytes)
     stall.examine()
     stall.examiner.report_low_space()
-    assert stall.files.log.read_text() == log
+    assert stall.state.log.read_text() == log
 
 
 def test_a_server_that_has_exited_is_not_killed(tmp_path):
-    """The entrypoint has gone on by then, and must keep its phase."""
+    """The life cycle has gone on by then, and must keep its phase."""
     stall = FakeStall(tmp_path, FULL, "pausing", [AHEAD, AHEAD])
-    stall.files.running_server = lambda: (
-        "" if stall.files.has("left_stalled") or stall.step > 2 else "epoch/100"
-    )
+    stall.state.running_server = lambda: "" if stall.state.leaves_stalled or stall.step > 2 else "epoch/100"
     assert stall.examine() == "2: 503 disk-full"
-    assert stall.files.read("phase") == "joining"
+    assert stall.state.activity == "joining"
 
 
 @pytest.mark.parametrize(
     ("samples", "clients", "done"),
     [
-        (FULL, [], "2: kill"),
-        (HANGS, [], "7: kill"),
-        (LOCKED * 2, [WAITING_DDL], "5: sessions, 6: sessions, 7: kill"),
+        (FULL, [], "2: 503 disk-full, 2: kill"),
+        (HANGS, [], RESTART),
+        (LOCKED * 2, [WAITING_DDL], f"{TOLERATED}, {SESSIONS}, 7: kill"),
     ],
 )
-def test_a_full_directory_stops_no_remedy(tmp_path, samples, clients, done):
+def test_a_full_directory_stops_no_remedy(tmp_path, monkeypatch, samples, clients, done):
     stall = FakeStall(tmp_path, samples, "pausing", [AHEAD, AHEAD], clients)
-    fill_directory(stall.files)
+    fill_directory(monkeypatch)
     assert stall.examine() == done
-    assert stall.session.matching("fc_limit=") == [], "nothing would restore it"
+    assert bool(stall.session.matching("fc_limit=")) == stall.state.is_relaxed, (
+        "nothing else would restore it"
+    )
 
 
 def test_nor_does_a_volume_that_cannot_be_read(tmp_path):
     stall = FakeStall(tmp_path, HANGS, "pausing", [AHEAD, AHEAD])
-    stall.files.keep_dir = stall.files.log
-    stall.free_kib = Kernel(stall.files.log / "data").free_kib
+    stall.state.volume.keep = stall.state.log
+    stall.free_kib = Kernel(stall.state.log / "data").free_kib
     assert stall.examine() == RESTART

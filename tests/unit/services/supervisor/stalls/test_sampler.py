@@ -13,7 +13,13 @@ from galera_swarm.services.supervisor.polling.answers import Flow
 from galera_swarm.services.supervisor.stalls.sampler import Sampler
 from galera_swarm.services.supervisor.stalls.server import StalledServer
 from providers.galera.reports import parse_report
-from tests.unit.services.supervisor.fakes import DENIED, LOST, FakeMember, FakeSession
+from tests.unit.services.supervisor.fakes import (
+    DENIED,
+    LOST,
+    FakeMember,
+    FakeSession,
+    notified,
+)
 from tests.unit.services.supervisor.stalls.fake_stall import FakeStall, row
 
 WAITS, BURNS = ("S 0 0", "S 90000 1"), ("S 0 0", "S 300000000 9")
@@ -64,8 +70,8 @@ def sampled(root, rows, threads, disk, *, kilobytes=1 << 20, is_behind=False, **
         "tid": [(each[0], each[0] + 100) for each in rows],
         "STATUS": [(b"wsrep_last_committed", b"10")],
     }
-    session, files = FakeSession(usual | replies), FakeMember(root, server_pid="100").files
-    sampler = Sampler(files, StalledServer(files, lambda: session, None), kernel, 10)
+    session, state = FakeSession(usual | replies), FakeMember(root).state
+    sampler = Sampler(state, StalledServer(state, lambda: session, None), kernel, 10)
     for n in (0, 1):
         kernel.show({thread: facts[n] for thread, facts in threads.items()}, disk[n])
         sample = sampler.take(Flow.PAUSING, is_behind=is_behind)
@@ -222,7 +228,7 @@ HUNG_DISKS = {
 @pytest.mark.parametrize(("disk", "is_killed"), HUNG_DISKS.values(), ids=HUNG_DISKS)
 def test_only_a_hung_disk_costs_a_restart(tmp_path, capfd, disk, is_killed):
     stall = FakeStall(tmp_path, "late " * 30, disk.flow, [disk.peer] * 2)
-    stall.member.note(status=f"{disk.galera_state} yes u")
+    stall.member.note(notified=notified(f"{disk.galera_state} yes"))
     kernel, sleep = FakeKernel(tmp_path, str(tmp_path / "proc")), stall.sleep
 
     def advance(seconds):
@@ -238,5 +244,5 @@ def test_only_a_hung_disk_costs_a_restart(tmp_path, capfd, disk, is_killed):
     advance(0)
     stall.sleep = advance
     assert ("kill" in stall.examine(kernel)) == is_killed
-    assert parse_report(stall.files.read("incident")).code == "stalled-disk" * is_killed
+    assert parse_report(stall.state.incident).code == "stalled-disk" * is_killed
     assert not capfd.readouterr().out, "the container's log may block"

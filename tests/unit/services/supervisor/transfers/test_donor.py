@@ -9,7 +9,13 @@ import pytest
 from galera_swarm.services.supervisor.transfers import scripts
 from galera_swarm.services.supervisor.transfers.donor import DonorState, Transfers
 from galera_swarm.services.supervisor.transfers.rules import holder_of
-from tests.unit.services.supervisor.fakes import LOST, FakeMember, FakePeers, FakeSession
+from tests.unit.services.supervisor.fakes import (
+    LOST,
+    FakeMember,
+    FakePeers,
+    FakeSession,
+    notified,
+)
 
 US, JOINER = "aaaaaaaa/galera-1/10.0.0.1:3306", "cccccccc/galera-3/10.0.0.3:3306"
 BACK, OTHER = "dddddddd/galera-3/10.0.0.3:3306", "eeeeeeee/galera-30/10.0.0.30:3306"
@@ -45,20 +51,20 @@ def test_the_member_at_the_joiners_address(views, holder):
     ],
 )
 def test_when_a_transfer_is_aborted(tmp_path, monkeypatch, address, views, signals):
-    member, sent = FakeMember(tmp_path, status="donor yes u", server_pid=str(os.getpid())), []
+    member, sent = FakeMember(tmp_path, notified=notified("donor yes")), []
     monkeypatch.setattr(scripts, "joiners", lambda _: {7: address})
     monkeypatch.setattr(scripts, "abort", lambda _, signal: sent.append(f"{signal.name} {member.clock.now}"))
-    transfers = Transfers(member.files, member.clock)
+    transfers = Transfers(member.state, member.clock)
     for member.clock.now, recent in enumerate(views):
-        member.note(views="\n".join(recent))
+        member.note(recent_views=recent)
         transfers.turn()
-    assert (sent, member.files.read("gives")) == (signals, address)
-    member.note(status="synced yes u")
+    assert (sent, member.state.joiner) == (signals, address)
+    member.note(notified=notified("synced yes"))
     transfers.turn()
-    assert member.files.read("gives") == address, "a script may outlast the donor's state"
+    assert member.state.joiner == address, "a script may outlast the donor's state"
     monkeypatch.setattr(scripts, "joiners", lambda _: {})
     transfers.turn()
-    assert member.files.read("gives") == ""
+    assert member.state.joiner == ""
 
 
 #: The script of a transfer that waits for its connection.
@@ -96,7 +102,7 @@ OLDER, YOUNGER = "fffffff0-e5b0-11f1-8e0a-3f2f5b1c7d10", "0000000a-e5b1-11f1-8e0
 PAUSED = "WSREP: Provider paused at 7cfd9924-fbda-11f1-9200-e28b48c4bc0d:5 (12)\n"
 PAUSING = "WSREP: Desyncing and pausing the provider\nWSREP: pause\n"  # It waits for what is being applied.
 RESUMED = "WSREP: resuming provider at 12\n"
-JOINED = {"status": "joined yes u"}
+JOINED = {"notified": notified("joined yes")}
 
 
 @pytest.mark.parametrize(
@@ -110,10 +116,10 @@ JOINED = {"status": "joined yes u"}
         ({"log": PAUSING + PAUSED + RESUMED}, 11),
         ({"log": PAUSED}, None),
         ({"log": PAUSED + RESUMED + PAUSED}, None),
-        ({"status": "synced yes u"}, None),
-        ({"status": "joined no u"}, None),
+        ({"notified": notified("synced yes")}, None),
+        ({"notified": notified("joined no")}, None),
         (JOINED, 11),
-        ({"gives": "172.16.100.4"}, None),
+        ({"joiner": "172.16.100.4"}, None),
         ({"sql": [("wsrep_local_state", "2"), ("wsrep_desync", "ON")]}, None),
         ({"sql": [("wsrep_local_state", "3")]}, None),
         ({"sql": [("wsrep_local_state", "2"), ("wsrep_local_recv_queue", "500")]}, None),
@@ -130,8 +136,8 @@ JOINED = {"status": "joined yes u"}
 def test_when_a_donor_without_a_joiner_restarts_its_server(tmp_path, differs, seconds):
     view = f"{YOUNGER}/m1/other:1,{OLDER}/m2/own:1"
     case = {
-        "status": "donor yes u",
-        "gives": "",
+        "notified": notified("donor yes"),
+        "joiner": "",
         "log": "",
         "view": view,
         "sql": [("wsrep_local_state", "2")],
@@ -139,26 +145,27 @@ def test_when_a_donor_without_a_joiner_restarts_its_server(tmp_path, differs, se
     case |= {"health": 200, "outside": False, "peers": "parked primary"} | differs
     member = FakeMember(
         tmp_path,
-        status=case["status"],
-        gives=case["gives"],
+        notified=case["notified"],
+        joiner=case["joiner"],
         view_now=f"u {case['view']}",
-        server_pid=str(os.getpid()),
     )
-    member.files.log.write_text(case["log"])
+    member.state.log.write_text(case["log"])
     peers = FakePeers(*(f"phase={phase}" for phase in case["peers"].split()), is_one_outside=case["outside"])
+    restarts = []
+
+    def restart():
+        restarts.append(member.clock.now)
+        member.state.server_pid = 0
+
     donor = DonorState(
-        member.files,
+        member.state,
         FakeSession({"SHOW": case["sql"]}),
         peers,
         lambda others: [case["health"]] * len(others),
         member.clock,
+        restart,
     )
-    requested = []
     for member.clock.now in (1, 2, 10, 11, 14, 15, 30):
         donor.turn()
-        requested += [member.clock.now] * member.files.has("restart-request")
-    assert next(iter(requested), None) == seconds
-    assert member.files.log.read_text().count("restarting") == bool(seconds)
-    peers.is_one_outside, peers.answers = True, []
-    donor.turn()
-    assert not member.files.has("restart-request")
+    assert restarts == ([seconds] if seconds else [])
+    assert member.state.log.read_text().count("restarting") == bool(seconds)

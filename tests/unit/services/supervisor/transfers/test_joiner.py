@@ -1,13 +1,18 @@
 """When a joiner starts over."""
 
-import os
 from signal import SIGKILL
 
 import pytest
 
 from galera_swarm.services.supervisor.transfers.joiner import JoinWatch, report_sst
 from providers.galera.reports import parse_report
-from tests.unit.services.supervisor.fakes import FakeMember, FakePeers, fill_directory
+from tests.unit.services.supervisor.fakes import (
+    PID,
+    FakeMember,
+    FakePeers,
+    fill_directory,
+    notified,
+)
 
 PRIMARY, PARKED = (f"member=galera-2 epoch=2a phase={phase}" for phase in ("primary", "parked"))
 MET = "WSREP: Shifting OPEN -> PRIMARY (TO: 3)\nWSREP: Shifting PRIMARY -> JOINER (TO: 3)\n"
@@ -17,23 +22,23 @@ RESTORED = LOST + "WSREP: Restored state OPEN -> JOINER (4)\n"
 
 class FakeJoiner:
     def __init__(self, root, log, answer=PRIMARY):
-        self.member = FakeMember(root, status="joiner yes u", server_pid=str(os.getpid()))
-        self.files, self.peers = self.member.files, FakePeers(answer)
-        self.files.flag("was_primary", is_set=False)
-        self.files.log.write_text(log)
+        self.member = FakeMember(root, notified=notified("joiner yes"))
+        self.state, self.peers = self.member.state, FakePeers(answer)
+        self.state.was_primary = False
+        self.state.log.write_text(log)
 
     def log(self, text):
-        self.files.log.write_text(self.files.log.read_text() + text)
+        self.state.log.write_text(self.state.log.read_text() + text)
 
     def killed_after(self, logged_at_36=""):
         """Check every four seconds for more than a minute, and once more after some."""
-        clock, kills = self.member.clock, []
-        watch = JoinWatch(self.files, self.peers, clock, lambda *sent: kills.append(sent))
+        clock, kills = self.member.clock, self.member.signals
+        watch = JoinWatch(self.state, self.peers, clock)
         for seconds in [*range(0, 65, 4), 156]:
             clock.now = 100 + seconds
             watch.turn()
             if kills:
-                assert kills == [(os.getpid(), SIGKILL)]
+                assert kills == [(PID, SIGKILL)]
                 return seconds
             self.log(logged_at_36 * (seconds == 36))
         return None
@@ -55,7 +60,7 @@ class FakeJoiner:
 def test_a_joiner_gives_up_on_a_primary_that_is_gone(tmp_path, log, answer, seconds):
     joiner = FakeJoiner(tmp_path, log, answer)
     assert joiner.killed_after() == seconds
-    assert joiner.files.read("step_down") == ("cancelled" if seconds else "")
+    assert joiner.state.steps_down == joiner.state.is_join_cancelled == bool(seconds)
 
 
 @pytest.mark.parametrize(
@@ -69,13 +74,13 @@ def test_a_joiner_gives_up_on_a_primary_that_is_gone(tmp_path, log, answer, seco
 )
 def test_a_joiner_does_not_wait_for_a_primary_that_has_lost_a_member(tmp_path, answer, seconds):
     joiner = FakeJoiner(tmp_path, LOST, answer)
-    joiner.files.write("answers", f"answer {PRIMARY}\nanswer member=galera-3 epoch=3a phase=parked")
+    joiner.state.first_answers = FakePeers(PRIMARY, "member=galera-3 epoch=3a phase=parked").ask_all()
     assert joiner.killed_after() == seconds
 
 
 @pytest.mark.parametrize(
     "change",
-    [lambda joiner: joiner.log(MET), lambda joiner: joiner.member.note(server_pid="")],
+    [lambda joiner: joiner.log(MET), lambda joiner: joiner.member.note(server_pid=0)],
     ids=["has joined", "has exited"],
 )
 def test_the_server_is_checked_again_after_the_query(tmp_path, change):
@@ -108,7 +113,7 @@ ABORTED = "WSREP: 1.0 (galera-2): State transfer to -1.-1 (left the group) faile
 def test_a_joiner_whose_transfer_was_dropped_joins_again(tmp_path, log, seconds):
     joiner = FakeJoiner(tmp_path, log)
     assert joiner.killed_after() == seconds
-    assert (joiner.files.has("step_down"), joiner.files.read("step_down")) == (bool(seconds), "")
+    assert (joiner.state.steps_down, joiner.state.is_join_cancelled) == (bool(seconds), False)
 
 
 def component(index, primary="yes"):
@@ -135,15 +140,15 @@ def test_a_joiner_ends_a_state_exchange_that_hangs(tmp_path, log, meanwhile, sec
     assert FakeJoiner(tmp_path, log).killed_after(meanwhile) == seconds
 
 
-def test_a_join_is_cancelled_although_the_directory_is_full(tmp_path):
+def test_a_join_is_cancelled_although_the_directory_is_full(tmp_path, monkeypatch):
     joiner = FakeJoiner(tmp_path, "", PARKED)
-    fill_directory(joiner.files)
-    assert (joiner.killed_after(), joiner.files.has("step_down")) == (8, True)
+    fill_directory(monkeypatch)
+    assert (joiner.killed_after(), joiner.state.steps_down) == (8, True)
 
 
 def test_a_member_that_serves_is_no_joiner(tmp_path):
     joiner = FakeJoiner(tmp_path, VOID, PARKED)
-    joiner.member.note(status="synced yes u")
+    joiner.member.note(notified=notified("synced yes"))
     assert joiner.killed_after() is None
 
 
@@ -151,14 +156,13 @@ def test_a_member_that_serves_is_no_joiner(tmp_path):
     ("failures", "end"), [("", "KiB received"), ("2 1000", "KiB received; failed attempts: 2")]
 )
 def test_the_progress_of_an_sst_is_reported(tmp_path, failures, end):
-    files, received = FakeJoiner(tmp_path, "").files, tmp_path / ".sst"
-    files.keep_dir.mkdir(parents=True)
-    (files.keep_dir / "sst-failures").write_text(failures)
-    report_sst(files, received)
-    assert not files.has("reason")
+    state, received = FakeJoiner(tmp_path, "").state, tmp_path / ".sst"
+    (state.volume.keep / "sst-failures").write_text(failures)
+    report_sst(state, received)
+    assert not state.reason
     (received / "shop").mkdir(parents=True)
     (received / "shop/orders.ibd").write_bytes(b"x" * 700_000)
-    report_sst(files, received)
-    report = parse_report(files.log.read_text())
+    report_sst(state, received)
+    report = parse_report(state.log.read_text())
     assert (report.code, report.text.endswith(end)) == ("sst-progress", True)
     assert 683 <= int(report.text.split()[1]) < 1000
