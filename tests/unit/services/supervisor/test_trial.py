@@ -1,38 +1,27 @@
 """Finding the line of an option file that a server rejects, and the errors in the server's log."""
 
-import subprocess
+from collections.abc import Sequence
 
 import pytest
 
-from tests.unit.services.galera.shell import Shell
+from galera_swarm.services.supervisor.trial import Trial, extract_errors
 
 STAMP = "2026-12-18 17:51:35 0"
 
-# A fake server that starts with a prefix of the user's file. Each fault has the line that causes it, the line
-# that cures it, and its message.
-SERVER = """
-server_starts_with() {
-    local comes goes error
-    while IFS='|' read -r comes goes error; do
-        (($1 < comes || $1 >= goes)) || { echo "$error" >"$run_dir/errors" && return 1; }
-    done <"$run_dir/faults"
-}
-"""
 
+class FakeTrial(Trial):
+    """Its server starts with a prefix of the user's file.
 
-def output_of(shell: Shell, script: str, *log: str) -> list[str]:
-    """Return the output of a script that has the functions of `trial`, with a log on its stdin."""
-    done = subprocess.run(
-        ["bash", "-c", f'. "$program_dir/trial"; {script}'],
-        input="".join(f"{line}\n" for line in log),
-        capture_output=True,
-        text=True,
-        env=shell.environment(),
-        timeout=30,
-        check=False,
-    )
-    assert not done.stderr, done.stderr
-    return done.stdout.splitlines()
+    faults: for each, the line that causes it, the line that cures it, and its message.
+    """
+
+    def __init__(self, lines: int, faults: Sequence[str]) -> None:
+        super().__init__(flavor=None, lines=[b"\n"] * lines, data_options=())
+        self.faults = [fault.split("|") for fault in faults]
+
+    def _starts(self, count: int, *, with_galera: bool) -> bool:
+        self.errors = [error for comes, goes, error in self.faults if int(comes) <= count < int(goes)][:1]
+        return not self.errors
 
 
 @pytest.mark.parametrize(
@@ -52,10 +41,10 @@ def output_of(shell: Shell, script: str, *log: str) -> list[str]:
         (9, ["7|8|no key", "2|999|unknown variable 'a=1'"], 2),
     ],
 )
-def test_the_offending_line(shell: Shell, lines: int, faults: list[str], refused: int) -> None:
-    (shell.run_dir / "faults").write_text("".join(f"{fault}\n" for fault in faults))
-    script = f"{SERVER} server_starts_with {lines} || kind=$(kind_of_error); first_refused_line {lines}"
-    assert output_of(shell, script) == [str(refused)]
+def test_the_offending_line(lines: int, faults: list[str], refused: int) -> None:
+    trial = FakeTrial(lines, faults)
+    assert trial.verdict() == f"refused {refused}"
+    assert trial.errors == [fault.split("|")[2] for fault in faults if fault.startswith(f"{refused}|")]
 
 
 @pytest.mark.parametrize(
@@ -109,15 +98,15 @@ def test_the_offending_line(shell: Shell, lines: int, faults: list[str], refused
         ),
     ],
 )
-def test_the_errors_of_a_log(shell: Shell, log: list[str], words: list[str]) -> None:
-    assert output_of(shell, "extract_errors 1", *log) == words
+def test_the_errors_of_a_log(log: list[str], words: list[str]) -> None:
+    assert extract_errors("\n".join(log), has_failed=True) == words
 
 
-def test_of_a_server_that_starts_only_errors_are_reported(shell: Shell) -> None:
-    warning, note = f"{STAMP} [Warning] a", f"{STAMP} [Note] b"
+def test_of_a_server_that_starts_only_errors_are_reported() -> None:
+    warning, note = f"{STAMP} [Warning] a\n", f"{STAMP} [Note] b\n"
     error = "Could not use /x/slow.log for logging (error 2)."
-    assert output_of(shell, "extract_errors 0", warning, f"{STAMP} [ERROR] {error}", note) == [error]
-    assert output_of(shell, "extract_errors 0", warning, note) == []
+    assert extract_errors(f"{warning}{STAMP} [ERROR] {error}\n{note}", has_failed=False) == [error]
+    assert extract_errors(warning + note, has_failed=False) == []
 
 
 @pytest.mark.parametrize(
@@ -131,5 +120,5 @@ def test_of_a_server_that_starts_only_errors_are_reported(shell: Shell) -> None:
         ("unknown variable 'error=28'", False),
     ],
 )
-def test_a_full_disk_or_a_timeout_is_no_rejection(shell: Shell, output: str, is_none: bool) -> None:
-    assert output_of(shell, 'grep -cE "$inconclusive_errors" || :', output) == [str(int(is_none))]
+def test_a_full_disk_or_a_timeout_is_no_rejection(output: str, is_none: bool) -> None:
+    assert FakeTrial(1, [f"1|999|{output}"]).verdict() == ("failed" if is_none else "refused 1")

@@ -5,8 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.services.galera.tables import SERVICE
+from galera_swarm import services
 from tests.unit.services.image import system_programs
+
+STOCK = Path(services.__path__[0], "galera/stock.sh")
 
 
 @pytest.mark.parametrize("client", ["mariadb", "mysql"])
@@ -16,7 +18,8 @@ def test_sql_reaches_whichever_client_the_image_has(tmp_path: Path, client: str,
     (tmp_path / client).write_text('#!/bin/sh\necho "$* $(cat)"\n')
     (tmp_path / client).chmod(0o755)
     done = subprocess.run(
-        ["bash", "-c", f". {SERVICE}/stock.sh 5<<<password; {call} <<<'DO 1'"],
+        ["bash", "-c", f". {STOCK}; {call} <<<'DO 1'"],
+        input="password\n",
         env={"PATH": f"{tmp_path}:{system_programs()}", "MYSQL_DATABASE": "shop"},
         capture_output=True,
         text=True,

@@ -1,14 +1,18 @@
-"""A member's side of consistency: the comparison of catalogs, and what it keeps after a lost vote."""
+"""Tests how a member notices and records that its data is inconsistent."""
 
-import hashlib
+import errno
 import struct
 import time
 import zlib
+from pathlib import Path
 
 import pytest
 
-from galera_swarm.cli.client.consistency import Incident, parse_findings
-from tests.unit.services.galera.shell import Shell
+from galera_swarm.services.supervisor.data import inconsistency
+from galera_swarm.services.supervisor.data.kept import Incident
+from galera_swarm.services.supervisor.lifecycle.notifications import Notifications
+from galera_swarm.services.supervisor.metrics import metrics
+from tests.unit.services.supervisor.data.volumes import MARK, ZERO, IdleMember, grastate, summary
 
 UUID = "c668630b-0123-11f2-be93-c20ffcee26e5"
 VOTES = f"""\
@@ -18,7 +22,11 @@ VOTES = f"""\
 """
 LOST = f"8 [ERROR] WSREP: Vote 0 (success) on {UUID}:1022 is inconsistent with group. Leaving cluster.\n"
 FAILED = f"9 [ERROR] WSREP: Inconsistency detected: Inconsistent by consensus on {UUID}:1022\n"
-SHOW = '"$program_dir/consistency" show'
+
+
+@pytest.fixture
+def member(tmp_path: Path) -> IdleMember:
+    return IdleMember(tmp_path)
 
 
 def query_event(sql: bytes) -> bytes:
@@ -28,45 +36,53 @@ def query_event(sql: bytes) -> bytes:
 
 
 def buffer(seqno: int, sql: bytes) -> bytes:
-    """Return a write set as it lies in Galera's ring buffer."""
+    """Return a write set as Galera's ring buffer holds it."""
     write_set = b"G" + bytes(63) + query_event(sql)
     write_set += bytes(-len(write_set) % 8)
     return struct.pack("<qQIHbb", seqno, 1, 24 + len(write_set), 1, 1, 0) + write_set
 
 
-def vote_out(shell: Shell, sql: bytes = b"DROP VIEW v", ending: str = LOST) -> None:
-    shell.log.write_text(VOTES + ending)
+def vote_out(member: IdleMember, sql: bytes = b"DROP VIEW v", ending: str = LOST) -> list[Incident]:
+    member.paths.log.write_text(VOTES + ending)
     decoy = struct.pack("<q", 1022) + bytes(56)
-    (shell.data / "galera.cache").write_bytes(decoy + buffer(1021, b"DO 1") + buffer(1022, sql))
-    for name in ("ibdata1", "grastate.dat", "shop/t.ibd"):
-        (shell.data / name).parent.mkdir(exist_ok=True)
-        (shell.data / name).write_text("old")
-    shell.run("record_lost_vote")
+    (member.data / "galera.cache").write_bytes(decoy + buffer(1021, b"DO 1") + buffer(1022, sql))
+    inconsistency.record_lost_vote(member.state, member.kept)
+    return list(member.kept.incidents())
 
 
-def incidents(shell: Shell) -> tuple[Incident, ...]:
-    return parse_findings(shell.run(SHOW).splitlines()).incidents
+def leave_cluster(member: IdleMember) -> None:
+    member.state.kill, member.state.server_pid = lambda *_: pytest.fail("it was signalled"), 4711
+    Notifications(
+        state=member.state,
+        history=member.history,
+        has_single_writer=False,
+        are_tables_current=lambda: True,
+        sync_volume=lambda: None,
+    ).handle("--status disconnecting --primary no")
 
 
-@pytest.mark.parametrize("ending", [LOST, FAILED])
-def test_a_lost_vote_is_recorded_once(shell: Shell, ending: str) -> None:
-    vote_out(shell, ending=ending)
-    assert shell.run("record_lost_vote") == ""
-    (incident,) = incidents(shell)
+@pytest.mark.parametrize("ending", [LOST, FAILED], ids=["lost", "failed"])
+def test_a_lost_vote_is_recorded_once(member: IdleMember, ending: str, capfd) -> None:
+    vote_out(member, ending=ending)
+    (incident,) = vote_out(member, ending=ending)
+    assert capfd.readouterr().out.count("[v1 voted-out]") == 1
     assert (incident.is_new, incident.data, incident.position) == (True, "pending", f"{UUID}:1022")
     assert incident.votes == "galera-1: success, galera-3: error 1141 4173"
     assert incident.statement == "DROP VIEW v"
 
 
-@pytest.mark.parametrize(("has_room", "keeps_position"), [("true", True), ("false", False)])
-def test_a_lost_vote_that_cannot_be_marked_still_forces_an_sst(
-    shell: Shell, has_room: str, keeps_position: bool
-) -> None:
-    shell.log.write_text(FAILED)
-    (shell.data / "grastate.dat").write_text(f"uuid: {UUID}\nseqno: -1\n")
-    shell.run(f"note_durably() {{ {has_room}; }}; mark_inconsistent")
-    assert (shell.data / "grastate.dat").exists() == keeps_position
-    assert shell.run('find_state; echo "$data $flaw"') == "null inconsistent"
+@pytest.mark.parametrize("has_room", [True, False])
+def test_a_lost_vote_that_cannot_be_marked_still_forces_an_sst(member: IdleMember, has_room: bool) -> None:
+    def fake_write(*_args: str, **_options: bool) -> None:
+        if not has_room:
+            raise OSError(errno.ENOSPC, "No space left on device")
+
+    member.paths.log.write_text(FAILED)
+    member.put({"grastate.dat": grastate(UUID, -1)})
+    member.volume.write = fake_write
+    inconsistency.mark_if_logged(member.state)
+    assert (member.data / "grastate.dat").exists() == has_room
+    assert summary(member.find()) == "null - inconsistent"
 
 
 @pytest.mark.parametrize(
@@ -88,44 +104,28 @@ def test_a_lost_vote_that_cannot_be_marked_still_forces_an_sst(
     ],
     ids=range(13),
 )
-def test_an_inconsistency_is_on_disk_when_the_server_leaves(shell: Shell, line: str, is_marked: bool) -> None:
-    shell.log.write_text(line)
-    shell.run('"$program_dir/notify" --status disconnecting --primary no')
-    assert (shell.data / "galera-swarm-mark").exists() == is_marked
-
-
-@pytest.mark.parametrize(
-    ("position", "status", "is_marked"),
-    [(10, 137, True), (11, 137, False), ("-", 137, False), (10, 0, False)],
-)
-def test_a_server_that_dies_before_the_vote_on_its_failure_gets_an_sst(
-    shell: Shell, position: int | str, status: int, is_marked: bool
-) -> None:
-    shell.log.write_text("2 [Warning] WSREP: Event 3 Write_rows_v1 apply failed: 135, seqno 11\n")
-    (shell.run_dir / "progress").write_text(f"1 {position} pausing 3\n")
-    shell.run("mark_inconsistent")
-    assert not (shell.data / "galera-swarm-mark").exists(), "a running server may still win the vote"
-    shell.run(f"save_last_poll {status}; record_lost_vote")
-    assert (shell.data / "galera-swarm-mark").exists() == is_marked
+def test_an_inconsistency_is_on_disk_when_the_server_leaves(member, line, is_marked) -> None:
+    member.paths.log.write_text(line)
+    leave_cluster(member)
+    assert (member.data / MARK).exists() == is_marked
 
 
 @pytest.mark.parametrize("free", [0, 500_000])
-def test_a_full_disk_does_not_hide_an_inconsistency(shell: Shell, free: int) -> None:
-    (shell.run_dir / "was_primary").touch()
-    (shell.data / "grastate.dat").write_text("uuid: 00000000-0000-0000-0000-000000000000")
-    shell.peers.program("df", f"echo; echo volume 1000000 0 {free}")
-    shell.run('"$program_dir/notify" --status disconnecting --primary no')
-    assert (shell.data / "galera-swarm-mark").exists() == (free == 0)
+def test_a_full_disk_does_not_hide_an_inconsistency(member: IdleMember, free: int) -> None:
+    member.state.was_primary, member.volume.free_kib = True, free
+    member.put({"grastate.dat": ZERO})
+    leave_cluster(member)
+    assert (member.data / MARK).exists() == (free == 0)
 
 
-def test_its_own_success_counts_although_the_others_had_decided(shell: Shell) -> None:
-    output = shell.run(f"votes_on {UUID}:1022", stdin=VOTES.replace("galera-1", "galera-2") + LOST)
-    assert output.startswith("galera-1: success, galera-2: success, galera-3: error")
+def test_its_own_success_counts_although_the_others_had_decided() -> None:
+    lines = (VOTES.replace("galera-1", "galera-2") + LOST).splitlines()
+    votes = inconsistency.votes_on(f"{UUID}:1022", "galera-1", lines)
+    assert votes == "galera-1: success, galera-2: success, galera-3: error 1141 4173"
 
 
-def test_a_vote_that_was_won_is_no_incident(shell: Shell) -> None:
-    vote_out(shell, ending="")
-    assert incidents(shell) == ()
+def test_a_vote_that_was_won_is_no_incident(member: IdleMember) -> None:
+    assert vote_out(member, ending="") == []
 
 
 @pytest.mark.parametrize(
@@ -139,94 +139,17 @@ def test_a_vote_that_was_won_is_no_incident(shell: Shell) -> None:
             b"/* don't */ INSERT t1234\n\tVALUES (4111111111111111, 0xAB, 'k')",
             "INSERT t1234 VALUES (?, ?, ?)",
         ),
-        (rb"CREATE USER 'a\' IDENTIFIED BY 'secret'", None),
+        (rb"CREATE USER 'a\' IDENTIFIED BY 'secret'", "CREATE USER ?"),
         (b"GRANT ALL ON *.* TO u IDENTIFIED BY 'secret'", "GRANT ALL ON *.* TO u IDENTIFIED ?"),
         (b"INSERT t VALUES ('" + b"secret" * 20000, "INSERT t VALUES (?"),
     ],
     ids=range(5),
 )
-def test_the_recorded_statement_has_no_secret(shell: Shell, sql: bytes, shown: str | None) -> None:
-    vote_out(shell, sql)
-    (incident,) = incidents(shell)
-    assert "secret" not in incident.statement
-    assert shown in (None, incident.statement)
+def test_the_recorded_statement_has_no_secret(member: IdleMember, sql: bytes, shown: str) -> None:
+    (incident,) = vote_out(member, sql)
+    assert incident.statement == shown
 
 
-def test_metrics_escape_the_statement(shell: Shell) -> None:
-    vote_out(shell, b'DROP TABLE `a"b\\\xff`')
-    assert 'statement="DROP TABLE `a\\"b\\\\`"} ' in shell.run('"$program_dir/consistency" metrics')
-
-
-def with_free_kilobytes(free: int) -> str:
-    return f"df() {{ printf 'header\\nvolume 1000000 0 {free}\\n'; }}; move_data_aside"
-
-
-@pytest.mark.parametrize(("free", "is_kept"), [(500_000, True), (499_999, False)])
-def test_old_data_is_kept_if_there_is_room(shell: Shell, free: int, is_kept: bool) -> None:
-    vote_out(shell)
-    shell.peers.program("du", "echo 400000")
-    shell.run(with_free_kilobytes(free) + '; rm "$voted_out_dir"/*/pending')
-    (incident,) = incidents(shell)
-    kept = shell.keep / "voted-out" / str(incident.time) / "data"
-    assert ((kept / "shop" / "t.ibd").exists(), (shell.data / "ibdata1").exists()) == (is_kept, not is_kept)
-    assert (incident.data == "kept", "no room" in incident.data) == (is_kept, not is_kept)
-    assert (shell.data / "grastate.dat").exists()
-
-
-def test_an_interrupted_move_is_finished(shell: Shell) -> None:
-    vote_out(shell)
-    (place,) = (shell.keep / "voted-out").iterdir()
-    (place / "data").mkdir()
-    (shell.data / "ibdata1").rename(place / "data" / "ibdata1")
-    shell.run(with_free_kilobytes(0))
-    assert sorted(path.name for path in (place / "data").iterdir()) == ["ibdata1", "shop"]
-
-
-def test_only_what_was_shown_is_acknowledged(shell: Shell) -> None:
-    vote_out(shell)
-    (incident,) = incidents(shell)
-    shell.run(
-        '"$program_dir/consistency" acknowledge 5; "$program_dir/consistency" delete-data .. 2>/dev/null'
-    )
-    assert incidents(shell) == (incident,)
-    shell.run(f'"$program_dir/consistency" acknowledge {incident.time}')
-    assert [incident.is_new for incident in incidents(shell)] == [False]
-
-
-@pytest.mark.parametrize(
-    ("name", "counts"),
-    [
-        ("galera-swarm-log.000007", False),
-        ("users-own-name.1000000", False),
-        ("galera-1-slow.log", False),
-        ("aria_log.00000001", True),
-        ("ib_logfile0", True),
-        ("undo001", True),
-        ("shop/large.ibd", True),
-    ],
-)
-def test_only_what_an_sst_brings_needs_room(shell: Shell, name: str, counts: bool) -> None:
-    vote_out(shell)
-    (shell.data / name).write_bytes(hashlib.shake_128().digest(2 << 20))
-    shell.run(with_free_kilobytes(1000))
-    assert (shell.data / name).exists() == counts, "moved aside only if there is room"
-
-
-@pytest.mark.parametrize(
-    ("donor", "expected"), [("galera-2", "galera-2"), ("", ""), ("galera-3", "park"), ("galera-4", "park")]
-)
-def test_every_attempt_of_a_resync_needs_its_donor(shell: Shell, donor: str, expected: str) -> None:
-    (shell.keep / "operator").mkdir()
-    (shell.keep / "operator" / "donor").write_text("of-an-earlier-request\n")
-    (shell.keep / "operator" / "resync").write_text(f"{donor}\n")
-    phases = {2: "primary", 3: "joining", 40: "primary"}
-    answers = (f"answer member=galera-{n} phase={phase} data=-\n" for n, phase in phases.items())
-    (shell.run_dir / "answers").write_text("".join(answers))
-    attempt = 'if has_wanted_donor; then take_resync_request; echo "$wanted_donor"; else echo "$action"; fi'
-    assert [shell.run(attempt), shell.run(attempt)] == [expected, expected]
-
-
-def test_a_failed_deletion_fails(shell: Shell) -> None:
-    (shell.keep / "voted-out" / "5" / "data").mkdir(parents=True)
-    shell.peers.program("rm", "exit 1")
-    assert shell.run('"$program_dir/consistency" delete-data 5; echo $?') == "1"
+def test_metrics_escape_the_statement(member: IdleMember) -> None:
+    vote_out(member, b'DROP TABLE `a"b\\\xff`')
+    assert 'statement="DROP TABLE `a\\"b\\\\`"} ' in metrics(member.state, lambda: None)

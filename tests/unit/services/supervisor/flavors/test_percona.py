@@ -8,9 +8,16 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.services.galera.shell import FakePeers, Shell
-from tests.unit.services.galera.tables import UUID_A
-from tests.unit.services.galera.volumes import FIND, NULL, grastate, with_data
+from galera_swarm.services.supervisor.bootstrap.init_scripts import InitScripts
+from galera_swarm.services.supervisor.data.recovery import UnknownDataError
+from galera_swarm.services.supervisor.election.standing import Data
+from galera_swarm.services.supervisor.flavors import options
+from galera_swarm.services.supervisor.flavors.errors import SetupError
+from galera_swarm.services.supervisor.lifecycle.notifications import logged_seqno
+from galera_swarm.services.supervisor.lifecycle.server_process import ServerProcess
+from galera_swarm.services.supervisor.member import NULL_UUID
+from tests.unit.services.supervisor.data.volumes import CRASHED, UUID_A, IdleMember, grastate
+from tests.unit.services.supervisor.flavors.fake_image import PERCONA, FakeImage
 
 STAMP = "2024-03-28T01:03:00.697760Z 0 [Note] [MY-000000]"
 VIEW = f"""{STAMP} [Galera] ================================================
@@ -26,243 +33,146 @@ View:
 \t1: 1b2c3d4e-ecd4-11ee-9b62-0242ac110003, galera-2
 =================================================
 """
-
-# A fake server, which records its command line and writes a given text into its log file.
-MYSQLD = """
-printf '%s\\n' "$@" >>'{run}/mysqld.args'; printf -- '--\\n' >>'{run}/mysqld.args'
+#: It records its command line, and writes the file `says` into its log.
+FAKE_SERVER = """
+echo "$*" >>"$RUN/mysqld.args"
 for word; do
-    case $word in
-    --log-error=*) cat '{run}/says' >>"${{word#*=}}" 2>/dev/null ;;
-    --datadir=*) data=${{word#*=}} ;;
-    --pid-file=*) pid_file=${{word#*=}} ;;
-    --socket=*) touch "${{word#*=}}" ;;
-    esac
+    case $word in --log-error=*) cat "$RUN/says" >>"${word#*=}" ;; esac
 done
-case " $* " in
-*' --initialize-insecure '*) mkdir "$data/mysql" && touch "$data/ibdata1" "$data/mysql.ibd" ;;
-*' --wsrep-recover '*) ;;
-*) echo $$ >"$pid_file"; trap 'exit 0' TERM; while kill -0 $PPID 2>/dev/null; do sleep 0.05; done ;;
-esac
+case " $* " in *' --initialize-insecure '* | *' --wsrep-recover '*) exit ;; esac
+trap 'rm "$RUN/running"; exit 0' TERM
+touch "$RUN/running"
+while [ -d /proc/$PPID ]; do sleep 0.02; done
 """
-
-# As in the image, the client cannot connect until the server has written its pid file.
-MYSQL = "[[ -s '{run}/newborn/mysqld.pid' ]] || exit 1\n"
+#: It records its arguments and its input, and rejects what has the text of the file `rejected`.
+FAKE_CLIENT = """
+[ -e "$RUN/running" ] || exit 1
+echo "$*" >>"$RUN/mysql.args"
+! tee -a "$RUN/sql" | grep -Ff "$RUN/rejected" >&2
+"""
 
 
 @pytest.fixture
-def percona(peers: FakePeers) -> Iterator[Shell]:
-    """Yield a member whose image has mysqld, mysql and chroot, and neither MariaDB's programs nor gosu."""
-    made = peers.member("galera-1", "10.0.0.1")
-    made.flavor = "percona/flavor"
-    (peers.programs / "gosu").unlink()
-    peers.program(
-        "chroot", '[[ $1 == --userspec=mysql: && $2 == --skip-chdir && $3 == / ]] && shift 3 && exec "$@"'
-    )
-    peers.program("mysqld", MYSQLD.format(run=made.run_dir))
-    peers.program("mysql_tzinfo_to_sql", "echo \"INSERT INTO time_zone_name VALUES ('$1', 1);\"")
-    (made.run_dir / "says").touch()
-    for role, word in (("root", "p'q\\\\"), ("monitor", "m")):
-        (peers.root / "secrets" / f"galera_{role}_password").write_text(f"{word}\n")
-    yield made
-    noted = made.run_dir / "newborn" / "mysqld.pid"
-    assert not noted.exists() or not Path("/proc", noted.read_text().strip()).exists(), "a server is left"
+def image(tmp_path, monkeypatch) -> Iterator[FakeImage]:
+    """Yield one that has none of MariaDB's programs."""
+    image = FakeImage(tmp_path, monkeypatch)
+    image.program("mysqld", FAKE_SERVER)
+    image.program("mysql", FAKE_CLIENT)
+    image.program("mysql_tzinfo_to_sql", "echo \"INSERT INTO time_zone_name VALUES ('$1', 1);\"")
+    for name in ("says", "rejected"):
+        (image.paths.run / name).touch()
+    (image.paths.secrets / "galera_root_password").write_text("p'q\\\\\n")
+    yield image
+    assert not (image.paths.run / "running").exists(), "a server is left"
 
 
-def client(shell: Shell, body: str) -> None:
-    """Defines what the fake client does while the server runs."""
-    shell.peers.program("mysql", MYSQL.format(run=shell.run_dir) + body)
+@pytest.fixture
+def member(image: FakeImage) -> IdleMember:
+    return image.member("8.0.36", flavor=PERCONA)
 
 
-def calls(shell: Shell) -> list[list[str]]:
-    """Return the command line of each start of the server."""
-    text = (shell.run_dir / "mysqld.args").read_text()
-    return [call.splitlines() for call in text.split("--\n") if call]
+def calls(image: FakeImage) -> list[set[str]]:
+    """Return the arguments of each start of the server."""
+    return [set(call.split()) for call in image.written("mysqld.args").splitlines()]
 
 
-def set_output(shell: Shell, *lines: str) -> None:
-    (shell.run_dir / "says").write_text("".join(f"{line}\n" for line in lines))
-
-
-class TestConfiguration:
-    def lines(self, shell: Shell) -> list[str]:
-        shell.run(
-            "galera_library() { printf /usr/lib64/galera4/libgalera_smm.so; }; write_server_config",
-            config_dir=str(shell.run_dir),
-        )
-        return (shell.run_dir / "my.cnf").read_text().splitlines()
-
-    def test_our_options_follow_the_users(self, percona: Shell) -> None:
-        conf = percona.run_dir / "conf.d"
-        conf.mkdir()
-        lines = self.lines(percona)
-        user = lines.index(f"!includedir {conf}/")
-        for free in (
-            "wsrep_applier_threads=4",
-            "pxc_strict_mode=ENFORCING",
-            "innodb_flush_log_at_trx_commit=1",
-        ):
-            assert lines.index(free) < user
-        for owned in (
-            "wsrep_provider=/usr/lib64/galera4/libgalera_smm.so",
-            "wsrep_sst_method=xtrabackup-v2",
-            "pxc_encrypt_cluster_traffic=OFF",
-            "pxc_maint_transition_period=0",
-            "log_error_verbosity=3",
-            "binlog_format=ROW",
-        ):
-            assert lines.index(owned) > user
-
-    def test_no_mariadb_option_is_set(self, percona: Shell) -> None:
-        """mysqld ends at start when it meets an option that it does not know."""
-        names = {line.partition("=")[0] for line in self.lines(percona)}
-        assert not names & {
-            *("wsrep_on", "wsrep_sst_auth", "wsrep_slave_threads", "ignore_db_dirs"),
-            *("aria_pagecache_buffer_size", "[client-server]", "[mariadbd]"),
-        }
-
-    def test_an_sst_leaves_the_members_state_files_alone(self, percona: Shell) -> None:
-        pattern = next(line for line in self.lines(percona) if line.startswith("cpat=")).partition("=")[2]
-        for name in (
-            "ibdata1",
-            "mysql.ibd",
-            "undo_001",
-            "#innodb_redo",
-            "auto.cnf",
-            "grastate.dat",
-            "server-key.pem",
-            "sst-xb-tmpdir",
-        ):
-            (percona.data / name).touch()
-        cleared = percona.run(f'find "$data_dir" -mindepth 1 -regex {pattern} -prune -o -printf "%f\\n"')
-        assert set(cleared.split()) == {"ibdata1", "mysql.ibd", "undo_001", "#innodb_redo", "auto.cnf"}
-
-    def test_the_library_is_where_the_image_has_it(self, percona: Shell) -> None:
-        root = percona.run_dir / "image"
-        search = percona.run("declare -f galera_library").replace(" /usr/", f" {root}/usr/")
-        assert percona.run(f"{search}; galera_library 2>/dev/null || echo missing") == "missing"
-        library = root / "usr/lib64/galera4/libgalera_smm.so"
-        library.parent.mkdir(parents=True)
-        library.touch()
-        assert percona.run(f"{search}; galera_library") == str(library)
+def test_the_library_is_found_where_the_image_has_it(monkeypatch) -> None:
+    library = Path("/usr/lib64/galera4/libgalera_smm.so")
+    with monkeypatch.context() as patched:
+        patched.setattr(Path, "exists", lambda path: path == library)
+        assert options.galera_library() == library
 
 
 class TestPosition:
-    def test_the_position_is_read_from_the_servers_own_log(self, percona: Shell) -> None:
-        with_data(percona, grastate(UUID_A, -1))
-        set_output(percona, f"{STAMP} [WSREP] Recovered position: {UUID_A}:1234")
-        assert percona.run(FIND) == f"position {UUID_A} 1234 0"
-        (call,) = calls(percona)
-        assert "--wsrep-recover" in call
-        assert f"--log-error={percona.run_dir}/recovery.err" in call
+    def test_the_position_is_read_from_the_servers_own_log(
+        self, image: FakeImage, member: IdleMember
+    ) -> None:
+        member.with_data(CRASHED)
+        (image.paths.run / "says").write_text(f"{STAMP} [WSREP] Recovered position: {UUID_A}:1234\n")
+        assert member.find() == Data(kind="position", uuid=UUID_A, seqno=1234, safe="0")
+        (call,) = calls(image)
+        assert {"--wsrep-recover", f"--log-error={image.paths.run}/recovery.err"} <= call
         assert "--log-error-verbosity=3" in call
-        assert not {"--wsrep-on=ON", "--disable-log-error"} & set(call), "these are MariaDB's"
+        assert not {"--wsrep-on=ON", "--disable-log-error"} & call, "these are MariaDB's"
 
-    def test_the_log_of_an_earlier_run_is_ignored(self, percona: Shell) -> None:
-        with_data(percona, grastate(UUID_A, -1))
-        (percona.run_dir / "recovery.err").write_text(f"{STAMP} [WSREP] Recovered position: {UUID_A}:9\n")
-        assert percona.run(FIND).startswith("unknown")
+    def test_the_log_of_an_earlier_run_is_ignored(self, member: IdleMember) -> None:
+        member.with_data(CRASHED)
+        (member.paths.run / "recovery.err").write_text(f"{STAMP} [WSREP] Recovered position: {UUID_A}:9\n")
+        with pytest.raises(UnknownDataError, match="did not report a position"):
+            member.find()
 
-    def test_newly_created_data_has_no_position_yet(self, percona: Shell) -> None:
-        with_data(percona)
-        (percona.data / "galera-swarm-birth").write_text("permit-1\n")
-        set_output(percona, f"{STAMP} [WSREP] Recovered position: {NULL}:-1")
-        assert percona.run(FIND) == "none - - -"
+    def test_newly_created_data_has_no_position_yet(self, member: IdleMember) -> None:
+        member.with_data()
+        member.put({"galera-swarm-birth": "permit-1\n"})
+        (member.paths.run / "says").write_text(f"{STAMP} [WSREP] Recovered position: {NULL_UUID}:-1\n")
+        assert member.find() == Data(kind="none")
 
-    def test_data_of_mariadb_is_not_touched(self, percona: Shell) -> None:
-        with_data(percona, grastate(UUID_A, 7))
-        (percona.data / "aria_log_control").touch()
-        assert percona.run(f'{FIND}; echo; echo "$unknown_reason"').splitlines() == [
-            "unknown - - 0",
-            "the data belongs to MariaDB, which this image does not run: revert database.flavor",
-        ]
+    def test_data_of_mariadb_is_not_touched(self, member: IdleMember) -> None:
+        member.with_data(grastate(UUID_A, 7))
+        member.put({"aria_log_control": ""})
+        with pytest.raises(UnknownDataError, match=r"belongs to MariaDB, .*: revert database\.flavor"):
+            member.find()
 
-    def test_what_a_joiner_left_is_no_data(self, percona: Shell) -> None:
-        for name in ("auto.cnf", "sst-xb-tmpdir", "mysqld.post.processing.log", "ca.pem"):
-            (percona.data / name).touch()
-        assert percona.run(FIND) == "none - - -"
-
-
-def test_data_of_mysql_is_not_touched_by_mariadb(shell: Shell) -> None:
-    with_data(shell, grastate(UUID_A, 7))
-    (shell.data / "mysql.ibd").touch()
-    assert "the data belongs to MySQL 8" in shell.run(f'{FIND}; echo; echo "$unknown_reason"')
+    def test_what_a_joiner_left_is_no_data(self, member: IdleMember) -> None:
+        member.put(dict.fromkeys(("auto.cnf", "sst-xb-tmpdir", "mysqld.post.processing.log", "ca.pem"), ""))
+        assert member.find() == Data(kind="none")
 
 
 class TestInitialBootstrap:
-    def test_data_and_accounts_are_made(self, percona: Shell) -> None:
-        client(percona, f"cat >>'{percona.run_dir}/sql'")
-        percona.run('mkdir "$data_dir/new"; install_data "$data_dir/new"')
-        made, served = calls(percona)
-        assert {"--initialize-insecure", f"--datadir={percona.data}/new", "--wsrep-provider=none"} <= set(
-            made
-        )
-        assert {"--skip-networking", "--wsrep-provider=none", f"--datadir={percona.data}/new"} <= set(served)
-        sql = (percona.run_dir / "sql").read_text()
+    @pytest.fixture
+    def new(self, member: IdleMember, monkeypatch) -> Path:
+        """Return where the data is built, once the member has a permit."""
+        monkeypatch.setattr("os.sync", lambda: None)  # It would wait for all disks of this machine.
+        member.put({".galera-swarm/birth/permit": "permit-1\n"})
+        member.bootstrap.load_permit()
+        return member.keep / "newborn.tmp"
+
+    def test_data_and_accounts_are_made(self, image: FakeImage, member: IdleMember, new: Path) -> None:
+        assert member.bootstrap.create_data()
+        made, served = calls(image)
+        assert {"--initialize-insecure", f"--datadir={new}", "--wsrep-provider=none"} <= made
+        assert {"--skip-networking", "--wsrep-provider=none", f"--datadir={new}"} <= served
+        sql = image.written("sql")
         assert "ALTER USER root@localhost IDENTIFIED BY 'p''q\\\\\\\\' ACCOUNT UNLOCK;" in sql
-        assert "INSERT INTO time_zone_name VALUES ('/usr/share/zoneinfo', 1);" in sql
+        assert f"INSERT INTO time_zone_name VALUES ('{image.paths.zones}', 1);" in sql
         assert "CREATE USER galera_swarm_monitor@'127.0.0.1' IDENTIFIED BY 'm';" in sql
-        only_in_mariadb = ("unix_socket", "global_priv", "BINLOG MONITOR")
-        assert [words for words in only_in_mariadb if words in sql] == []
+        assert [words for words in ("unix_socket", "global_priv", "BINLOG MONITOR") if words in sql] == []
+        assert "p'q" not in image.written("mysql.args") + image.written("mysqld.args")
 
-    def test_a_failed_statement_fails_the_initial_bootstrap(self, percona: Shell) -> None:
-        client(percona, '[[ " $* " == *" -e "* ]] || { cat >/dev/null; exit 1; }')
-        assert percona.run('mkdir "$data_dir/new"; install_data "$data_dir/new"; echo "$?"') == "1"
+    def test_a_failed_statement_fails_the_initial_bootstrap(self, member: IdleMember, new: Path) -> None:
+        (member.paths.run / "rejected").write_text("ACCOUNT UNLOCK\n")
+        with pytest.raises(SetupError, match=r"the accounts could not be created: .* BY '\*\*\*' ACCOUNT"):
+            member.flavor.install_data(new, member.flavor.account_statements())
 
-    def test_accounts_are_renewed_without_grant_tables(self, percona: Shell) -> None:
-        client(percona, f"cat >>'{percona.run_dir}/sql'")
-        (percona.keep / "birth").mkdir()
-        (percona.keep / "birth" / "accounts").write_text("shop 10.%\n")
-        percona.run('mkdir "$data_dir/new"; recreate_accounts "$data_dir/new" drop_declared_accounts_sql')
-        (served,) = calls(percona)
-        assert "--skip-grant-tables" in served
-        sql = (percona.run_dir / "sql").read_text().splitlines()
-        assert sql[0] == "FLUSH PRIVILEGES;"
-        assert sql[-1] == "DROP USER IF EXISTS 'shop'@'10.%';"
-
-    def test_a_dump_is_adapted(self, percona: Shell) -> None:
-        dump = (
-            "/*M!999999\\- enable the sandbox mode */ \n-- MariaDB dump\n"
-            "SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1-5,\nb:1';\nUSE `shop`;\nUSE `mysql`;\n"
+    def test_accounts_are_renewed_without_grant_tables(self, image, member, new) -> None:
+        new.mkdir()
+        member.put(
+            {".galera-swarm/birth/accounts": "shop 10.%\n", ".galera-swarm/birth/initdb.d/1.sql": "DO 1;"}
         )
-        lines = percona.run("adapt_dump file", stdin=dump).splitlines()
-        assert lines[:5] == ["", "-- MariaDB dump", "", "", "USE `shop`;"]
-        assert "SIGNAL SQLSTATE '45000'" in lines[5]
-        assert "--databases" in lines[5]
+        InitScripts(member.flavor, member.volume, new).run()
+        assert ["--skip-grant-tables" in call for call in calls(image)] == [False, True]
+        sql = image.written("sql").rpartition("DO 0")[2].splitlines()
+        assert (sql[0], sql[-1]) == ("FLUSH PRIVILEGES;", "DROP USER IF EXISTS 'shop'@'10.%';")
 
-    def test_no_password_is_on_a_command_line(self, percona: Shell) -> None:
-        client(percona, f"printf '%s\\n' \"$@\" >>'{percona.run_dir}/args'; cat >/dev/null")
-        percona.run('mkdir "$data_dir/new"; install_data "$data_dir/new"')
-        words = (percona.run_dir / "args").read_text() + (percona.run_dir / "mysqld.args").read_text()
-        assert "p'q" not in words
-
-
-class TestLogMessages:
-    @pytest.mark.parametrize(
-        ("line", "met"),
-        [
-            (f"{STAMP} [Galera] Shifting OPEN -> PRIMARY (TO: 5)", "yes"),
-            (f"{STAMP} [Galera] Shifting CLOSED -> OPEN (TO: 0)", "no"),
-        ],
-    )
-    def test_reaching_a_primary_component_is_detected(self, percona: Shell, line: str, met: str) -> None:
-        percona.log.write_text(f"{line}\n")
-        assert percona.run("has_reached_primary && printf yes || printf no") == met
-
-    def test_the_seqno_of_a_view(self, percona: Shell) -> None:
-        assert percona.run(f"logged_seqno {UUID_A} galera-1,galera-2", stdin=VIEW) == "4"
-
-    def test_another_view_does_not_count(self, percona: Shell) -> None:
-        assert percona.run(f"logged_seqno {UUID_A} galera-1,galera-3", stdin=VIEW) == "-1"
+    def test_a_dump_is_adapted(self, member: IdleMember) -> None:
+        dump = (
+            b"/*M!999999\\- enable the sandbox mode */ \n-- MariaDB dump\n"
+            b"SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1-5,\nb:1';\nUSE `shop`;\nUSE `mysql`;\n"
+        )
+        *lines, refusal = member.flavor.adapt_dump(dump.splitlines(keepends=True))
+        assert lines == [b"\n", b"-- MariaDB dump\n", b"\n", b"\n", b"USE `shop`;\n"]
+        assert b"SIGNAL SQLSTATE '45000'" in refusal
+        assert b"--databases" in refusal
 
 
-class TestWithoutTheProgramsOfOtherImages:
-    def test_programs_run_as_the_servers_user(self, percona: Shell) -> None:
-        assert percona.run("as_mysql printf '%s' there") == "there"
+@pytest.mark.parametrize(
+    ("change", "has_reached"), [("OPEN -> PRIMARY (TO: 5)", True), ("CLOSED -> OPEN (TO: 0)", False)]
+)
+def test_reaching_a_primary_component_is_detected(member: IdleMember, change: str, has_reached: bool) -> None:
+    member.paths.log.write_text(f"{STAMP} [Galera] Shifting {change}\n")
+    assert ServerProcess(member.state, log=None, drain=pytest.fail).has_reached_primary() == has_reached
 
-    def test_a_lock_without_flock(self, percona: Shell) -> None:
-        """This image has only socat; the test checks just its arguments."""
-        percona.peers.program("socat", f"printf '%s ' \"$@\" >>'{percona.run_dir}/socat.args'")
-        script = 'command() { [[ $2 != flock ]] && builtin command "$@"; }; take_lock 9; take_lock 8 now'
-        percona.run(script)
-        asked = (percona.run_dir / "socat.args").read_text()
-        assert asked.split() == ["-u", "/dev/null", "FD:9,flock-ex", "-u", "/dev/null", "FD:8,flock-ex-nb"]
+
+@pytest.mark.parametrize(("other", "seqno"), [("galera-2", 4), ("galera-3", -1)])
+def test_only_the_logged_view_has_its_seqno(other: str, seqno: int) -> None:
+    assert logged_seqno(VIEW, UUID_A, ["galera-1", other]) == seqno

@@ -1,93 +1,107 @@
-"""Tests whether the system tables match the server, by their files; and which data an image may open."""
+"""Tests the upgrade of the system tables, and the time zones that follow it."""
 
 import pytest
 
-from tests.unit.services.galera.shell import Shell
+from galera_swarm.services.supervisor.lifecycle.upgrade import Upgrade
+from galera_swarm.services.supervisor.member import Notified
+from tests.unit.services.supervisor.flavors.fake_image import FakeImage
+
+#: Fails once per line of the file `refusals`, has no zones, and records its input.
+FAKE_CLIENT = """
+if [ -s "$RUN/refusals" ]; then
+    sed -i 1d "$RUN/refusals"; echo "ERROR 1047 (08S01): not ready" >&2; exit 1
+fi
+cat >>"$RUN/given"
+"""
+SYNCED = Notified(status="synced", is_primary=True)
 
 
-def has_tables(shell: Shell, version: int, *, unfinished: bool = False) -> None:
-    """Create the system tables' files.
+@pytest.fixture
+def image(tmp_path, monkeypatch) -> FakeImage:
+    image = FakeImage(tmp_path, monkeypatch)
+    image.program("mariadb", FAKE_CLIENT)
+    image.program("mariadb-upgrade", 'echo upgraded >>"$RUN/given"')
+    image.program("mariadb-tzinfo-to-sql", "echo 'INSERT the zones;'")
+    image.paths.log.touch()
+    return image
 
-    A .frm file has the version of the server that created it in the four bytes from offset 51.
-    """
-    (shell.data / "mysql").mkdir(exist_ok=True)
-    text = b"\xfe\x01" + bytes(49) + version.to_bytes(4, "little") + bytes(9)
-    (shell.data / "mysql" / "global_priv.frm").write_bytes(text)
-    if unfinished:
-        (shell.data / "mysql" / "galera_swarm_upgrade.frm").touch()
+
+def upgrade_of(image: FakeImage, tables: str) -> Upgrade:
+    """Its member is Primary."""
+    member = image.member("11.8.9")
+    state = member.state
+    state.server_pid, state.activity, state.notified, state.tables = 4711, "joining", SYNCED, tables
+    return Upgrade(state, member.flavor, "11.8.9")
+
+
+def finish(upgrade: Upgrade) -> None:
+    assert any(upgrade.turn() is None for _ in range(20))
 
 
 @pytest.mark.parametrize(
-    ("server", "tables", "unfinished", "word"),
+    ("server", "tables", "is_unfinished", "are_current"),
     [
-        ("10.11.19", 101119, False, "fit"),
-        ("10.11.19", 101114, False, "fit"),
-        ("11.8.9", 110809, False, "fit"),
-        ("11.8.9", 101119, False, "behind"),
-        ("11.8.9", 110402, False, "behind"),
-        ("11.8.9", 110809, True, "behind"),
+        ("10.11.19", 101119, False, True),
+        ("10.11.19", 101114, False, True),
+        ("11.8.9", 110809, False, True),
+        ("11.8.9", 101119, False, False),
+        ("11.8.9", 110402, False, False),
+        ("11.8.9", 110809, True, False),
     ],
 )
 def test_tables_fit_servers_of_their_release_series(
-    shell: Shell, server: str, tables: int, unfinished: bool, word: str
+    image, server, tables, is_unfinished, are_current
 ) -> None:
-    (shell.run_dir / "server").write_text(f"{server}\n")
-    has_tables(shell, tables, unfinished=unfinished)
-    assert shell.run('check_system_tables; cat "$run_dir/tables"') == word
+    """A .frm file has the version of the server that created it in the four bytes from offset 51."""
+    (mysql := image.paths.data / "mysql").mkdir()
+    (mysql / "global_priv.frm").write_bytes(b"\xfe\x01" + bytes(49) + tables.to_bytes(4, "little") + bytes(9))
+    if is_unfinished:
+        (mysql / "galera_swarm_upgrade.frm").touch()
+    assert image.flavor(server).are_tables_current() == are_current
 
 
-def test_the_member_becomes_healthy_once_they_fit(shell: Shell) -> None:
-    script = 'record_synced; ls "$run_dir" | grep -c once_synced'
-    (shell.run_dir / "tables").write_text("behind\n")
-    assert shell.run(f"{script} || :") == "0"
-    (shell.run_dir / "tables").write_text("fit\n")
-    assert shell.run(script) == "1"
+def test_the_member_becomes_healthy_once_they_fit(image: FakeImage) -> None:
+    upgrade = upgrade_of(image, "behind")
+    upgrade.state.record_if_synced()
+    assert not upgrade.state.was_synced
+    upgrade.turn()
+    assert (upgrade.state.tables, upgrade.state.was_synced) == ("fit", True)
+    assert not list(image.paths.run.glob("login.*")), "no password is left behind"
 
 
-def test_a_failure_is_reported_with_the_number_of_its_tries(shell: Shell) -> None:
+def test_a_failure_is_reported_with_the_number_of_its_tries(image: FakeImage) -> None:
     """The number lets a rolling upgrade distinguish an old failure from a new one."""
-    script = """
-        server_pid=$$ pauses=0
-        upgrade_tables() { failure=$'ERROR 1114\\nis full'; return 1; }
-        say() { :; }
-        pause() { cat "$run_dir/tables"; ((++pauses < 4)) || exit 0; }
-        upgrade_tables_until_done
-    """
-    (shell.run_dir / "tables").write_text("behind\n")
-    expected = [f"failed {tries} ERROR 1114; is full" for tries in (3, 4)]
-    assert shell.run(script).splitlines() == ["behind", "behind", *expected]
+    image.program("mariadb-upgrade", "echo 1114; echo is full; exit 1")
+    upgrade = upgrade_of(image, "behind")
+    seen = [upgrade.turn() and upgrade.state.tables for _ in range(4)]
+    assert seen == ["behind", "behind", "failed 3 1114; is full", "failed 4 1114; is full"]
 
 
-def test_a_member_that_becomes_primary_again_starts_no_concurrent_upgrade(shell: Shell) -> None:
-    """That happens to a donor that gives a transfer during its upgrade."""
-    (shell.run_dir / "tables").write_text("behind\n")
-    script = """
-        server_pid=$$ action=bootstrap
-        upgrade_tables() { echo begins; sleep 0.5; echo ends; }
-        load_time_zones() { :; }
-        on_phase_change primary
-        on_phase_change primary
-        wait
-    """
-    output = shell.run(script).splitlines()
-    assert [line for line in output if line in ("begins", "ends")] == ["begins", "ends"]
+def test_a_member_that_becomes_primary_again_starts_no_second_upgrade(image: FakeImage) -> None:
+    """That happens to a donor."""
+    upgrade = upgrade_of(image, "behind")
+    for notified in (SYNCED, Notified(status="joined", is_primary=True), SYNCED):
+        upgrade.state.notified = notified
+        finish(upgrade)
+    assert [image.written("given").count(text) for text in ("upgraded\n", "INSERT the zones;")] == [1, 1]
 
 
-@pytest.mark.parametrize(
-    ("image", "served_by", "is_newer"),
-    [
-        ("10.11.19", "", False),
-        ("10.11.19", "10.11.19", False),
-        ("10.11.14", "10.11.19", False),
-        ("11.8.9", "10.11.19", False),
-        ("10.11.19", "11.8.9", True),
-        ("10.11.19", "11.4.2", True),
-        ("", "11.8.9", False),
-    ],
-)
-def test_an_older_server_does_not_open_newer_data(
-    shell: Shell, image: str, served_by: str, is_newer: bool
-) -> None:
-    (shell.run_dir / "server").write_text(f"{image}\n")
-    (shell.keep / "server").write_text(f"{served_by}\n")
-    assert shell.run('is_newer_data && printf "$result" || :') == (served_by if is_newer else "")
+def test_a_server_that_is_not_ready_for_time_zones_is_asked_again(image: FakeImage) -> None:
+    (image.paths.run / "refusals").write_text("no\n" * 2)
+    finish(upgrade := upgrade_of(image, "fit"))
+    assert image.written("given").count("INSERT the zones;") == 1
+    assert not upgrade.state.volume.has("zones")
+
+
+def test_a_server_that_keeps_refusing_time_zones_is_reported_with_its_error(image: FakeImage) -> None:
+    (image.paths.run / "refusals").write_text("no\n" * 99)
+    finish(upgrade_of(image, "fit"))
+    log = image.paths.log.read_text()
+    assert "Could not load the time zones" in log
+    assert "ERROR 1047" in log
+
+
+def test_a_warning_of_the_client_is_no_time_zone(image: FakeImage) -> None:
+    image.program("mariadb", f"echo 'WARNING: this option is deprecated' >&2{FAKE_CLIENT}")
+    finish(upgrade_of(image, "fit"))
+    assert "INSERT the zones;" in image.written("given")

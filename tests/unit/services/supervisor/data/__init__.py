@@ -1,0 +1,1 @@
+"""Tests of what a member knows and keeps of its data."""

@@ -1,0 +1,1 @@
+"""Tests of the server's options, accounts and programs, by flavor."""

@@ -1,0 +1,1 @@
+"""Tests of the steps around a server's start and end."""
