@@ -22,10 +22,9 @@ from galera_swarm.services.supervisor.state import State
 from galera_swarm.services.supervisor.wiring import container, life, routing, watch
 from galera_swarm.services.supervisor.wiring.parts import Parts
 
-#: If the writer role takes no turn for this long, the kernel ends the process.
-_HUNG_SECONDS = 120
 #: The entrypoint reads this descriptor: an empty line as a heartbeat, and at the end the exit status.
 _TO_ENTRYPOINT, _HEARTBEAT_SECONDS = 3, 5
+_BEATS_WITHOUT_TURN = 20
 
 
 def _leave(status: int) -> NoReturn:
@@ -70,23 +69,31 @@ async def supervise(parts: Parts) -> None:
     async with await health_port.listen(
         router.routes.answer, {name: text for name, text in headers.items() if text}
     ):
-        _beat(loop)
+        (heartbeat := Heartbeat()).beat()
         _in_thread(await_stop, parts)
         _in_thread(live, parts)
-        await _keep_role(router.role, state)
+        await _keep_role(router.role, state, heartbeat)
 
 
-def _beat(loop: asyncio.AbstractEventLoop) -> None:
-    os.write(_TO_ENTRYPOINT, b"\n")
-    loop.call_later(_HEARTBEAT_SECONDS, _beat, loop)
+class Heartbeat:
+    """It ends if the writer role takes no turn. Beats are counted, so that a frozen machine uses up none."""
+
+    def __init__(self) -> None:
+        self.since_turn = 0
+
+    def beat(self) -> None:
+        self.since_turn += 1
+        if self.since_turn <= _BEATS_WITHOUT_TURN:
+            os.write(_TO_ENTRYPOINT, b"\n")
+        asyncio.get_running_loop().call_later(_HEARTBEAT_SECONDS, self.beat)
 
 
-async def _keep_role(role: WriterRole, state: State) -> None:
+async def _keep_role(role: WriterRole, state: State, heartbeat: Heartbeat) -> None:
     loop, news, errors = asyncio.get_running_loop(), asyncio.Event(), ErrorLog("choose the writer")
     state.wake_role = lambda: loop.call_soon_threadsafe(news.set)
     with ThreadPoolExecutor(1) as worker:
         while True:
-            signal.alarm(_HUNG_SECONDS)
+            heartbeat.since_turn = 0
             news.clear()
             pause = SOON
             try:

@@ -3,7 +3,7 @@
 A session cannot learn by which port it came: MariaDB hides it from the process list during `init_connect`.
 But the server's greeting has the session's id, in plain text. So a load balancer holds the greeting back
 (load_balancer/writer.lua) until we hold a lock that is named after that id. `init_connect` looks for the lock
-(`init_file_option` in flavor.sh), since any account may do that.
+(flavors/mariadb_start.sql), since any account may do that.
 """
 
 import asyncio

@@ -18,12 +18,16 @@ def metrics(state: State, blocking_ddl: Callable[[], BlockingDdl | None]) -> str
 
     def line(name: str, value: int, **labels: str) -> str:
         quoted = {key: text.replace("\\", "\\\\").replace('"', '\\"') for key, text in labels.items()}
-        pairs = "".join(f',{key}="{text or "-"}"' for key, text in quoted.items())
+        pairs = "".join(f',{key}="{text}"' for key, text in quoted.items())
         return f'galera_swarm_{name}{{instance="{state.name}"{pairs}}} {value}'
 
     lines = [
         line(
-            "voted_out_seconds", each.time, position=each.position, votes=each.votes, statement=each.statement
+            "voted_out_seconds",
+            each.time,
+            position=each.position,
+            votes=each.votes or "-",
+            statement=each.statement or "-",
         )
         for each in KeptData(volume).incidents()
         if each.is_new

@@ -179,7 +179,7 @@ class Server:
         return True
 
     def close_read_only_sessions(self, balancers: Sequence[str]) -> None:
-        """Those that began on a read-only server can never run DDL (`init_file_option` in flavor.sh).
+        """Those that began on a read-only server can never run DDL (flavors/mariadb_start.sql).
 
         Our commands log in as root on the member's own port, and choose their method themselves.
         """

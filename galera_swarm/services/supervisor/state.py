@@ -56,7 +56,8 @@ _PUBLISHED: Mapping[str, tuple[str, Callable[[Any], str | None]]] = {
     "view_now": ("view_now", lambda text: text or None),
     "tables": ("tables", lambda text: text or None),
     "drain": ("draining", lambda drain: drain or None),
-    "steps_down": ("step_down", _flag),
+    # An empty file needs no space.
+    "steps_down": ("step_down", lambda is_set: "" if is_set else None),
     "last_poll": ("serves", _poll_line),
     "is_memory_short": ("memory_short", lambda is_short: "yes" * is_short),
     "lifelines": ("lifelines", lambda uuids: " ".join(sorted(uuids))),

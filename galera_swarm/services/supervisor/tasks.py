@@ -27,8 +27,13 @@ def repeat(doing: str, task: Callable[[], float | None], seconds: float) -> None
     threading.Thread(target=loop, daemon=True).start()
 
 
-def serve(doing: str, listener: socket.socket, handle: Callable[[socket.socket], None]) -> None:
-    """Handle each connection in a thread of its own. Further ones wait while there are many."""
+def serve(
+    doing: str, listener: socket.socket, handle: Callable[[socket.socket], None], *, must_answer: bool = False
+) -> None:
+    """Handle each connection in a thread of its own. Further ones wait while there are many.
+
+    must_answer: if no thread can start, the listening one handles the connection.
+    """
     places, errors = threading.Semaphore(_MAX_CONNECTIONS), ErrorLog(doing)
 
     def attend(connection: socket.socket) -> None:
@@ -47,8 +52,10 @@ def serve(doing: str, listener: socket.socket, handle: Callable[[socket.socket],
             try:
                 threading.Thread(target=attend, args=[connection], daemon=True).start()
             except RuntimeError:
-                places.release()
-                connection.close()
-                raise
+                if not must_answer:
+                    places.release()
+                    connection.close()
+                    raise
+                attend(connection)
 
     repeat(doing, accept, 0.1)

@@ -3,10 +3,13 @@
 Every method may block, since the volume's disk may hang. Those that write raise OSError.
 """
 
+import ctypes
 import os
 import re
 from contextlib import suppress
 from pathlib import Path
+
+from galera_swarm.services.supervisor.priority import reserved_blocks
 
 #: What the data's own files do not show (data/recovery.py). It is part of the data directory, so an SST or a
 #: restore removes it.
@@ -66,10 +69,12 @@ class Volume:
         path = self.keep / name
         draft = path.with_name(f"{path.name}.{os.urandom(4).hex()}")
         try:
-            draft.write_bytes(f"{text}\n".encode())
-            if is_synced:
-                sync(draft)
-            draft.replace(path)
+            with draft.open("wb") as file, reserved_blocks():  # The server's user must own grastate.dat.
+                file.write(f"{text}\n".encode())
+                file.flush()
+                if is_synced:
+                    os.fsync(file.fileno())
+                draft.replace(path)
         except OSError:
             with suppress(OSError):
                 draft.unlink()
@@ -86,6 +91,19 @@ class Volume:
                 raise
             self.free_reserve()
             self.write(name, text, is_synced=True)
+
+    def make_directory(self, name: str) -> None:
+        with reserved_blocks():
+            (self.keep / name).mkdir(parents=True, exist_ok=True)
+
+    def sync_all(self) -> None:
+        """Sync the volume's whole filesystem."""
+        descriptor = os.open(self.data, os.O_RDONLY)
+        try:
+            if ctypes.CDLL(None, use_errno=True).syncfs(descriptor):
+                raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+        finally:
+            os.close(descriptor)
 
     def remove(self, *names: str) -> None:
         for name in names:

@@ -1,7 +1,7 @@
 """Decides from the kernel's counters whether a member that answers no SQL makes progress.
 
 Crash recovery, rollback, SST and shutdown take as long as the data is large. So commands and `kill_when_idle`
-(services/galera/supervision/work.sh) wait for signs of progress, in place of fixed timeouts.
+(lifecycle/server_process.py) wait for signs of progress, in place of fixed timeouts.
 """
 
 from collections.abc import Mapping, Sequence

@@ -54,7 +54,7 @@ class Operator:
             phase in ("parked", "failed"), f"it is {phase}, and this command works only on a parked member"
         )
         try:
-            (volume.keep / "operator").mkdir(exist_ok=True)
+            volume.make_directory("operator")
             volume.write_durably(file, value)
         except OSError as exc:
             message = f"its volume cannot be written{volume.room_left()}"

@@ -36,4 +36,4 @@ def read_grastate(volume: Volume) -> Saved:
 
 def write_grastate(volume: Volume, uuid: str = NULL_UUID, seqno: int = -1, *, is_safe: bool = False) -> None:
     fields = f"uuid:    {uuid}\nseqno:   {seqno}\nsafe_to_bootstrap: {is_safe:d}"
-    volume.write(GRASTATE, f"# GALERA saved state\nversion: 2.1\n{fields}", is_synced=True)
+    volume.write_durably(GRASTATE, f"# GALERA saved state\nversion: 2.1\n{fields}")

@@ -48,16 +48,20 @@ class KeptData:
         self._volume = volume
 
     def _records(self, with_entry: str = "") -> list[str]:
-        records = sorted(f"voted-out/{path.name}" for path in self._volume.keep.glob("voted-out/[0-9]*"))
+        records = sorted(
+            f"voted-out/{path.name}"
+            for path in self._volume.keep.glob("voted-out/*")
+            if path.name.isdecimal()
+        )
         return [record for record in records if self._volume.has(f"{record}/{with_entry}")]
 
     def _new_record(self) -> str:
         record = f"voted-out/{int(time.time())}"
         try:
-            (self._volume.keep / record).mkdir(parents=True, exist_ok=True)
+            self._volume.make_directory(record)
         except OSError:
             self._volume.free_reserve()
-            (self._volume.keep / record).mkdir(parents=True, exist_ok=True)
+            self._volume.make_directory(record)
         return record
 
     # ---- events ----
@@ -110,7 +114,7 @@ class KeptData:
     # ---- a resync ----
 
     def request_resync(self, donor: str) -> None:
-        (self._volume.keep / "operator").mkdir(exist_ok=True)
+        self._volume.make_directory("operator")
         self._volume.write_durably(RESYNC, donor)
 
     def wanted_donor(self) -> str:

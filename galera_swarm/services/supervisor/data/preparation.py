@@ -13,6 +13,7 @@ from galera_swarm.services.supervisor.election.rounds import Round
 from galera_swarm.services.supervisor.election.standing import Data, Flaw
 from galera_swarm.services.supervisor.log import say
 from galera_swarm.services.supervisor.member import NULL_UUID
+from galera_swarm.services.supervisor.priority import reserved_blocks
 from galera_swarm.services.supervisor.volume import CONSENT, DISCARD, MARK, Volume, sync
 
 
@@ -98,7 +99,7 @@ def _record_last_gtid(recovery: Recovery, data: Data) -> None:
     if f"Recovered position: {data.position}" not in recovery.log:
         recovery.run_server()
     path = recovery.state.volume.data / "galera-swarm-bootstraps"
-    with path.open("a") as file:
+    with reserved_blocks(), path.open("a") as file:
         for gtid in re.findall("Recovered position: .*,(.*)", recovery.log):
             file.write(f"{int(time.time())} {gtid}\n")
     sync(path, path.parent)

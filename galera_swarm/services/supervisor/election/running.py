@@ -1,6 +1,7 @@
 """Decides when a running server must stop, so that its member takes part in an election."""
 
 from dataclasses import dataclass, replace
+from itertools import chain
 from typing import Literal
 
 from galera_swarm.services.supervisor.election.decide import decide
@@ -19,7 +20,7 @@ def should_step_down(table: Table, seconds_alone: int) -> tuple[bool, str]:
     run but have not reconnected within a minute. A required member that is unreachable may still be alive.
     """
     is_overdue = seconds_alone >= RECONNECT_SECONDS
-    for each in table.all:
+    for each in chain(table.all, *table.duplicates.values()):
         if each.phase == "primary":
             state = f"has not reconnected in {seconds_alone} s" if is_overdue else "should reconnect"
             return is_overdue, f"{each.member} is Primary, and this member {state}"

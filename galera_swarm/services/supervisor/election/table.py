@@ -1,7 +1,7 @@
 """The input and the output of the election's rules, and the tests that they share."""
 
-from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Literal
 
 from galera_swarm.services.supervisor.election.lineage import Lineage, fork_of
@@ -46,7 +46,7 @@ class Table:
 
     name: str
     by_name: Mapping[str, Standing]
-    duplicates: Collection[str] = ()
+    duplicates: Mapping[str, Sequence[Standing]] = field(default_factory=dict)
     absent: Collection[str] = ()
     has_waited: bool = False
 
@@ -82,13 +82,12 @@ class Table:
 def table_of(
     name: str, standings: Iterable[Standing], *, absent: Collection[str] = (), has_waited: bool = False
 ) -> Table:
-    by_name: dict[str, Standing] = {}
-    duplicates = set()
-    for standing in standings:
-        if by_name.get(standing.member, standing).epoch != standing.epoch:
-            duplicates.add(standing.member)
-        by_name[standing.member] = standing
-    unique = {member: by_name[member] for member in sorted(by_name.keys() - duplicates)}
+    by_epoch: dict[str, dict[str, Standing]] = {}
+    for standing in sorted(standings, key=lambda each: each.member):
+        by_epoch.setdefault(standing.member, {})[standing.epoch] = standing
+    found = {member: list(each.values()) for member, each in by_epoch.items()}
+    unique = {member: each[0] for member, each in found.items() if len(each) == 1}
+    duplicates = {member: each for member, each in found.items() if len(each) > 1}
     return Table(name=name, by_name=unique, duplicates=duplicates, absent=absent, has_waited=has_waited)
 
 

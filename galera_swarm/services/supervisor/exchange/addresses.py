@@ -28,6 +28,7 @@ class Addresses:
         is_peer = re.fullmatch(NAME, member) and member != self._state.name
         if is_peer and ADDRESS.fullmatch(address) and self._volume.read(f"peers/{member}") != address:
             with suppress(OSError):
+                (self._volume.keep / "peers").mkdir(exist_ok=True)
                 self._volume.write(f"peers/{member}", address)
 
     def remembered(self) -> set[str]:

@@ -25,7 +25,10 @@ _REQUEST = re.compile(r"((?:[\w.-]+ ){6}[\w.-]+) ([0-9a-f]{64})\n", re.ASCII)
 
 
 def parse_answer(line: str) -> Answer:
-    return {key: value for key, _, value in (word.partition("=") for word in line.split()[1:])}
+    """A word that is no KEY=VALUE, or a repeated key, makes it no answer."""
+    words = line.split()[1:]
+    answer = {key: value for key, is_pair, value in (word.partition("=") for word in words) if is_pair}
+    return answer if len(answer) == len(words) else {}
 
 
 @dataclass(frozen=True)

@@ -7,7 +7,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 
 from galera_swarm.services.supervisor.bootstrap.initial import InitialBootstrap
-from galera_swarm.services.supervisor.data.kept import DONOR
+from galera_swarm.services.supervisor.data import inconsistency
+from galera_swarm.services.supervisor.data.kept import DONOR, KeptData
 from galera_swarm.services.supervisor.data.own_answer import OwnAnswer
 from galera_swarm.services.supervisor.election.rounds import table_for
 from galera_swarm.services.supervisor.election.running import Split, find_split, should_step_down
@@ -148,6 +149,9 @@ class ComponentWatch:
     def _check_left_cluster(self) -> None:
         """A server that has left the group by itself (failed IST, inconsistency) never rejoins."""
         if "Shifting OPEN -> CLOSED" in (log := last_lines(self._state.log)):
+            with self._state.recording:
+                if not self._run.has_exited.is_set():
+                    inconsistency.record_lost_vote(self._state, KeptData(self._state.volume))
             # After a SHUTDOWN statement, it needs time to flush pages.
             seconds = None if "Normal shutdown" in log else _BROKEN_SERVER_SECONDS
             self._stop("The server has left the cluster by itself; restarting it", seconds)

@@ -4,6 +4,7 @@ When the server is stopped on purpose, the member begins again. When it fails, t
 """
 
 import asyncio
+import errno
 import fcntl
 import os
 import time
@@ -32,6 +33,7 @@ from galera_swarm.services.supervisor.transfers.failures import count_failure
 #: The pause between rounds. While a member waits, the cluster may be down, so its first rounds are quicker.
 _PARKED_SECONDS, _WAITING_SECONDS, _EAGER_SECONDS = 1, 0.5, 0.1
 _EAGER_FOR, _REPORT_SECONDS, _RETRY_SECONDS = 20, 10, 3
+_SHORTAGES = (errno.EAGAIN, errno.ENOMEM, errno.EMFILE, errno.ENFILE)
 
 
 @dataclass(kw_only=True)
@@ -69,13 +71,14 @@ class Lifecycle:
             try:
                 return step()
             except OSError as exc:
-                self._reports.set_reason_or_full(
-                    "volume-unwritable", f"Cannot prepare the server's start: {exc}"
-                )
+                self._state.activity = "failed"  # Peers need not wait for this member, unless it is required.
+                code = "out-of-resources" if exc.errno in _SHORTAGES else "volume-unwritable"
+                self._reports.set_reason_or_full(code, f"Cannot prepare the server's start: {exc}")
                 self.sleep(_RETRY_SECONDS)
 
     def _lock_volume(self) -> None:
         """Two containers on one volume would both act as this member, and an old one may be stopping."""
+        self._volume.keep.mkdir(exist_ok=True)
         lock = os.open(self._volume.keep / "lock", os.O_WRONLY | os.O_CREAT, 0o644)
         os.set_inheritable(lock, True)
         while True:

@@ -5,7 +5,6 @@ So a view is on disk before the member acts in it, whether to serve a joiner or 
 
 import re
 from collections.abc import Callable, Collection, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from signal import SIGKILL
 
@@ -99,9 +98,8 @@ class Notifications:
         """The SST script moves the data into place without a sync, which a power cut could undo."""
         state, run = self.state, self.state.running_server()
         if not state.was_primary and self._synced_run != run and lines_with(state.log, "Proceeding with SST"):
-            with suppress(OSError):
-                self.sync_volume()
-                self._synced_run = run
+            self.sync_volume()
+            self._synced_run = run
 
     def _record_view(self, uuid: str, members: str) -> None:
         state, names = (

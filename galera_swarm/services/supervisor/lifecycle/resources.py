@@ -18,7 +18,7 @@ from galera_swarm.services.supervisor.reports import Reports
 from galera_swarm.services.supervisor.state import State
 
 #: The samples are a second apart.
-_SAMPLES = 10
+_DESCRIPTOR_SAMPLES, _THREAD_SAMPLES = 10, 29
 #: The codes are EAGAIN, ENOMEM, ENFILE, EMFILE, and those of a shell that cannot fork: 2 from dash, and 254
 #: or 126 from bash, which the server logs as 13 (wsrep_utils.cc). Our `notify` also exits with 2.
 _LOST_NOTIFICATION = re.compile(r"Notification command failed: (11|12|23|24|2|13|254) ")
@@ -68,9 +68,9 @@ class ResourceGuard:
             self._without_threads = 0 if can_start_thread() else self._without_threads + 1
         if self._turns % 5 == 0:
             self._read_log()
-        if self._without_descriptors >= _SAMPLES:
+        if self._without_descriptors >= _DESCRIPTOR_SAMPLES:
             return "file descriptors"
-        if self._without_threads >= _SAMPLES:
+        if self._without_threads >= _THREAD_SAMPLES:
             return "processes"
         return "processes, memory or file descriptors" if self._has_lost_notification else ""
 
@@ -84,6 +84,7 @@ class ResourceGuard:
                 with state.recording:
                     if state.running_server() == self._run:
                         inconsistency.mark_if_logged(state)
+            self.process.log.trim()
 
     def _is_out_of_descriptors(self) -> bool:
         """Such a server stays in the cluster, but accepts no connection."""

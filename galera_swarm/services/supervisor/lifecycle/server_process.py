@@ -24,21 +24,35 @@ _IDLE_SECONDS, _JOINER_SECONDS = 60, 3
 
 
 class LogCopy:
-    def __init__(self, log: Path) -> None:
-        self._file, self._lock = os.open(log, os.O_RDWR | os.O_CREAT, 0o644), threading.Lock()
-        self._copied = 0
+    """Copying blocks if Docker's disk hangs, but trimming does not."""
 
-    def copy(self, *, then_empties: bool = False) -> None:
+    def __init__(self, log: Path) -> None:
+        self._file = os.open(log, os.O_RDWR | os.O_CREAT, 0o644)
+        self._reading, self._showing = threading.RLock(), threading.Lock()
+        self._offset, self._unshown = os.fstat(self._file).st_size, b""
+
+    def _take(self) -> bytes:
+        with self._reading:
+            new = os.pread(self._file, max(0, os.fstat(self._file).st_size - self._offset), self._offset)
+            text, self._offset, self._unshown = self._unshown + new, self._offset + len(new), b""
+            return text
+
+    def copy(self) -> None:
+        with self._showing:
+            show(self._take())
+
+    def empty(self) -> None:
         """The server appends, so the log can be truncated in place."""
-        with self._lock:
-            text = os.pread(self._file, max(0, os.fstat(self._file).st_size - self._copied), self._copied)
-            self._copied += len(text)
-            if then_empties or self._copied > _LOG_BYTES:
-                os.ftruncate(self._file, 0)
-                if not then_empties:
-                    text += f"galera-swarm: Truncated the server's log at {self._copied} bytes\n".encode()
-                self._copied = 0
-            show(text)
+        with self._reading:
+            self._unshown, self._offset = self._take()[-_LOG_BYTES:], 0
+            os.ftruncate(self._file, 0)
+
+    def trim(self) -> None:
+        """Call this only right after the log has been searched for the server's verdicts."""
+        with self._reading:
+            if (size := os.fstat(self._file).st_size) > _LOG_BYTES:
+                self.empty()
+                self._unshown += f"galera-swarm: Truncated the server's log at {size} bytes\n".encode()
 
 
 def kill_when_idle(state: State, has_ended: Callable[[float], object], kill: Callable[[], None]) -> None:
@@ -61,14 +75,14 @@ class ServerProcess:
     """drain: moves the events and the clients to other members."""
 
     def __init__(self, state: State, log: LogCopy, drain: Callable[[], None]) -> None:
-        self._state, self._log, self._drain = state, log, drain
+        self._state, self.log, self._drain = state, log, drain
         self._starting = threading.Lock()
         self.is_stopping = False
 
     def run(self, command: Sequence[str]) -> int:
         """Return its exit status. Raises OSError if it cannot start."""
         state, has_exited = self._state, threading.Event()
-        self._log.copy(then_empties=True)
+        self.log.empty()
         with state.recording, self._starting:
             if self.is_stopping:
                 return 0
@@ -84,7 +98,7 @@ class ServerProcess:
         programs.kill_with_descendants(
             pid for pid in programs.parents() if b"wsrep_sst_" in read(f"/proc/{pid}/cmdline")
         )
-        self._log.copy()
+        self.log.copy()
         return status
 
     def has_reached_primary(self) -> bool:

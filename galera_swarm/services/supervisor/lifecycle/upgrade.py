@@ -20,6 +20,7 @@ from galera_swarm.services.supervisor.flavors.errors import SetupError, last_err
 from galera_swarm.services.supervisor.flavors.mariadb import UPGRADE_MARKER, UPGRADE_PROGRAMS
 from galera_swarm.services.supervisor.reports import Reports
 from galera_swarm.services.supervisor.run_files import CROWDED, RunFiles
+from galera_swarm.services.supervisor.server_log import last_lines
 from galera_swarm.services.supervisor.state import State
 
 #: mariadb-upgrade has an account of its own: it cannot pass on a password with quotes, as root's may be.
@@ -119,9 +120,10 @@ class Upgrade:
             [*LOCAL_READS, *login_options("root", paths.secret("root_password"))], crowded
         ) as login:
             command = [programs.find(*programs.CLIENT), f"--defaults-file={login}", "-NB", "mysql"]
-            status, output = programs.run(command, script.encode(), seconds=seconds)
+            with (errors := paths.run / "upgrade.err").open("wb") as file:
+                status, output = programs.run(command, script.encode(), seconds=seconds, stderr=file)
         if status:
-            raise self._failure(output)
+            raise self._failure(last_lines(errors))
         return output
 
     def _failure(self, output: str) -> SetupError:

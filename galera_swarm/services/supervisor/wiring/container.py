@@ -37,11 +37,12 @@ def prepare(settings: Settings, paths: Paths) -> Flavor:
 
 def _make_directories(paths: Paths) -> None:
     user, keep = pwd.getpwnam("mysql"), Volume(paths.data).keep
-    shutil.rmtree(paths.run, ignore_errors=True)
-    paths.run.mkdir(0o700)
+    paths.run.mkdir(0o700, exist_ok=True)
+    for path in set(paths.run.iterdir()) - {paths.log}:  # A killed server's log may show an inconsistency.
+        shutil.rmtree(path) if path.is_dir() else path.unlink()
     if paths.data.stat().st_uid != user.pw_uid:
         programs.run(["chown", "-R", "mysql:", paths.data])
-    for directory in (paths.run, paths.socket.parent, keep, keep / "peers"):
+    for directory in (paths.run, paths.socket.parent, keep):
         with suppress(OSError):  # A full volume must not prevent the start.
             directory.mkdir(parents=True, exist_ok=True)
             os.chown(directory, user.pw_uid, user.pw_gid)

@@ -7,7 +7,6 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 
-from galera_swarm.services.supervisor import programs
 from galera_swarm.services.supervisor.bootstrap.initial import InitialBootstrap
 from galera_swarm.services.supervisor.control.recovery import Operator
 from galera_swarm.services.supervisor.control.requests import Requests
@@ -94,7 +93,11 @@ def _lifecycle(parts: Parts, process: ServerProcess, bootstrap: InitialBootstrap
 
 def _serve_requests(parts: Parts, stop: Callable[[], object]) -> Operator:
     def connect_root(password: str) -> Session:
-        roots = [login for login in parts.logins if login.user == "root"]
+        roots = [
+            login
+            for login in parts.logins
+            if login.user == "root" and (login.on_socket or parts.flavor.has_extra_port)
+        ]
         return parts.session([replace(login, password=password or login.password) for login in roots], 20)
 
     operator = Operator(
@@ -110,7 +113,7 @@ def _serve_requests(parts: Parts, stop: Callable[[], object]) -> Operator:
         history=parts.own.history,
         has_single_writer=parts.settings.has_single_writer,
         are_tables_current=parts.flavor.are_tables_current,
-        sync_volume=lambda: programs.run(["sync", "-f", parts.paths.data]),
+        sync_volume=parts.state.volume.sync_all,
     )
     requests = Requests(
         {
@@ -122,5 +125,5 @@ def _serve_requests(parts: Parts, stop: Callable[[], object]) -> Operator:
     listener = socket.socket(socket.AF_UNIX)
     listener.bind(str(parts.paths.run / "control"))
     listener.listen()
-    serve("answer a request", listener, requests.serve)
+    serve("answer a request", listener, requests.serve, must_answer=True)
     return operator
