@@ -9,15 +9,6 @@ from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
-#: Connects to the named port as socat's TCP4 address would.
-SOCAT = """
-for word; do case $word in TCP4:*) endpoint=${word#TCP4:} endpoint=${endpoint%%,*} ;; esac; done
-exec 3<>"/dev/tcp/${endpoint%:*}/${endpoint#*:}" || exit 1
-IFS= read -r -d '' asked
-printf '%s' "$asked" >&3
-exec cat <&3
-"""
-
 
 def b64(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
@@ -121,7 +112,7 @@ def serving(etcd: FakeEtcd) -> Iterator[FakeEtcd]:
             """Requests are not logged."""
 
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True)
+    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.005}, daemon=True)
     thread.start()
     etcd.endpoint = f"127.0.0.1:{server.server_address[1]}"
     try:

@@ -1,58 +1,57 @@
 """Members that reach each other although DNS has lost their names."""
 
-from tests.unit.services.galera.peers import asked, three
-from tests.unit.services.galera.shell import FakePeers, Shell
+from tests.unit.services.supervisor.exchange.fake_network import FakeNetwork, Host
 
 
-def acquainted(peers: FakePeers) -> list[Shell]:
+def acquainted(network: FakeNetwork) -> list[Host]:
     """Return three members that have reached each other, and then lost DNS."""
-    members = three(peers)
-    for member in members[:2]:
-        asked(member)
-    peers.program("getent", "exit 2")
-    return members
+    hosts = network.three()
+    for host in hosts[:2]:
+        host.asked()
+    network.has_dns = False
+    return hosts
 
 
-def moved(peers: FakePeers, member: Shell, address: str) -> Shell:
+def moved(network: FakeNetwork, host: Host, address: str) -> Host:
     """Return the member in a new container, with the addresses that its volume holds."""
-    peers.cut(member.address)
-    again = peers.member(member.name, address)
-    (member.keep / "peers").rename(again.keep / "peers")
+    network.cut(host)
+    again = network.add(host.state.name, address)
+    (host.volume.keep / "peers").rename(again.volume.keep / "peers")
     return again
 
 
-def test_a_peer_is_remembered_as_client_or_server(peers: FakePeers) -> None:
-    first, _, only_answered = acquainted(peers)
-    assert set(asked(first)) == {"galera-2", "galera-3"}
-    assert set(asked(only_answered)) == {"galera-1", "galera-2"}
+def test_a_peer_is_remembered_as_client_or_server(network: FakeNetwork) -> None:
+    first, _, only_answered = acquainted(network)
+    assert set(first.asked()) == {"galera-2", "galera-3"}
+    assert set(only_answered.asked()) == {"galera-1", "galera-2"}
 
 
-def test_two_that_moved_find_each_other_through_the_third(peers: FakePeers) -> None:
-    first, two, _ = acquainted(peers)
-    first, two = moved(peers, first, "10.0.0.11"), moved(peers, two, "10.0.0.12")
-    assert set(asked(first)) == set(asked(two)) == {"galera-3"}
-    assert asked(two)["galera-1"]["address"] == "10.0.0.11"
-    assert asked(first)["galera-2"]["address"] == "10.0.0.12"
-    assert first.run("read_known_peers; echo $result") == "10.0.0.12,10.0.0.3"
+def test_two_that_moved_find_each_other_through_the_third(network: FakeNetwork) -> None:
+    first, second, _ = acquainted(network)
+    first, second = moved(network, first, "127.0.1.11"), moved(network, second, "127.0.1.12")
+    assert set(first.asked()) == set(second.asked()) == {"galera-3"}
+    assert second.asked()["galera-1"]["address"] == "127.0.1.11"
+    assert first.asked()["galera-2"]["address"] == "127.0.1.12"
+    assert first.volume.peer_addresses() == ["127.0.1.12", "127.0.1.3"]
 
 
-def test_a_remembered_address_counts_for_whoever_answers_there(peers: FakePeers) -> None:
-    first, two, three_ = acquainted(peers)
-    (two.run_dir / "exchange_token").write_text("of another cluster\n")
-    (first.keep / "peers" / "galera-9").write_text(f"{three_.address}\n")
-    (first.keep / "peers" / "galera-8").write_text(f"{first.address}\n")
-    assert len(first.run("query_all_peers").splitlines()) == 1
-    assert set(asked(first)) == {"galera-3"}
+def test_a_remembered_address_counts_for_whoever_answers_there(network: FakeNetwork) -> None:
+    first, second, third = acquainted(network)
+    second.use_token("of another cluster")
+    first.volume.write("peers/galera-9", third.address)
+    first.volume.write("peers/galera-8", first.address)
+    assert [answer["member"] for answer in first.answers()] == ["galera-3"]
 
 
-def test_a_client_without_the_token_is_not_remembered(peers: FakePeers) -> None:
-    first, two, _ = three(peers)
-    (first.run_dir / "exchange_token").write_text("another\n")
-    asked(first)
-    assert list((two.keep / "peers").iterdir()) == []
+def test_a_client_without_the_token_is_not_remembered(network: FakeNetwork) -> None:
+    first, second, _ = network.three()
+    first.use_token("another")
+    first.asked()
+    assert second.address in network.dialled
+    assert list((second.volume.keep / "peers").iterdir()) == []
 
 
-def test_a_damaged_record_is_left_out_of_the_answer(peers: FakePeers) -> None:
-    first, two, _ = acquainted(peers)
-    (two.keep / "peers" / "galera-3").write_bytes(b"$(x) \xff\n")
-    assert asked(first)["galera-2"]["peers"] == first.address
+def test_a_damaged_record_is_left_out_of_the_answer(network: FakeNetwork) -> None:
+    first, second, _ = acquainted(network)
+    (second.volume.keep / "peers/galera-3").write_bytes(b"$(x) \xff\n")
+    assert first.asked()["galera-2"]["peers"] == first.address

@@ -1,134 +1,94 @@
-"""The supervisor's queries, answered by a member's scripts."""
+"""The queries of a running member: for its peers' progress, and for members outside its view."""
 
-import base64
 import os
 import socket
 import time
+from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
-from galera_swarm.services.supervisor.addresses import Addresses
-from galera_swarm.services.supervisor.peers import Exchange, Peers
-from tests.unit.services.galera.shell import FakePeers
-from tests.unit.services.supervisor.fakes import FakeMember
-from tests.unit.services.supervisor.shell_peer import serving
+from galera_swarm.services.supervisor.state import State
+from tests.unit.services.supervisor.exchange.fake_network import FakeNetwork
+from tests.unit.services.supervisor.lifecycle.members import parts_in, run_fake_server
 
 
-@pytest.fixture
-def files(tmp_path):
-    made = FakeMember(tmp_path, exchange_token="token", epoch="0123").files
-    (made.keep_dir / "peers").mkdir(parents=True)
-    return made
-
-
-def peers_of(files, port, name="127.0.0.1", seconds=20):
-    return Peers(files, Exchange(files, "test"), Addresses(files, name), seconds, port)
-
-
-def test_peers_see_a_stall(tmp_path, files):
-    peer = FakePeers(tmp_path).member("galera-2", "10.0.0.2")
-    (peer.run_dir / "progress").write_text(f"{time.time_ns() // 1000 + 10**8} 10 pausing\n")
-    (peer.run_dir / "stalled").write_text("503 disk-full\n")
-    with serving(peer) as port:
-        (answer,) = peers_of(files, port).ask_all()
-    assert (
-        answer.items()
-        >= {"member": "galera-2", "applied": "10", "flow": "pausing", "stalled": "disk-full"}.items()
-    )
+def test_peers_see_a_stall(network: FakeNetwork) -> None:
+    first, second = network.add("galera-1", "127.0.1.1"), network.add("galera-2", "127.0.1.2")
+    second.state.progress, second.state.stall = (time.monotonic() + 300, 10, "pausing"), (503, "disk-full")
+    (answer,) = first.parts.peers.ask_all()
+    expected = {"member": "galera-2", "applied": "10", "flow": "pausing", "stalled": "disk-full"}
+    assert answer.items() >= expected.items()
 
 
 @pytest.mark.parametrize(
-    ("name", "token"), [("galera-2", "another"), ("m2", "token")], ids=["stranger", "itself"]
+    ("name", "token"), [("galera-2", "another"), ("galera-1", "token")], ids=["stranger", "itself"]
 )
-def test_only_another_member_of_the_cluster_counts(tmp_path, files, name, token):
-    peer = FakePeers(tmp_path).member(name, "10.0.0.2")
-    (peer.run_dir / "exchange_token").write_text(token)
-    with serving(peer) as port:
-        assert peers_of(files, port).ask_all() == []
+def test_only_another_member_of_the_cluster_counts(network: FakeNetwork, name: str, token: str) -> None:
+    first = network.add("galera-1", "127.0.1.1")
+    network.add(name, "127.0.1.2").use_token(token)
+    assert first.parts.peers.ask_all() == []
 
 
-def test_a_reply_counts_only_for_its_own_request(tmp_path, files):
-    exchange = Exchange(files, "test")
-    first, second = exchange.request("ask"), exchange.request("ask")
-    peer = FakePeers(tmp_path).member("galera-2", "10.0.0.2")
-    line, signature = peer.run("serve_request", stdin=first.line.decode()).encode().split(b"\n")
-    assert exchange.answer(first, line, signature)["member"] == "galera-2"
-    assert (
-        exchange.answer(second, line, signature)
-        == exchange.answer(first, line + b" leaving=yes", signature)
-        == {}
-    )
-
-
-def test_peers_that_dns_has_lost_are_found_by_remembered_and_passed_on_addresses(tmp_path, files):
-    network = FakePeers(tmp_path)
-    second, third = network.member("galera-2", "10.0.0.2"), network.member("galera-3", "10.0.0.3")
-    (files.keep_dir / "peers/galera-2").write_text("127.0.0.2\n")
-    (second.keep / "peers/galera-3").write_text("127.0.0.3\n")
-    with serving(second, "127.0.0.2") as port, serving(third, "127.0.0.3", port):
-        peers = peers_of(files, port, name="127.0.0.4")
-        rounds = [sorted(answer["member"] for answer in peers.ask_all()) for _ in range(2)]
+def test_peers_that_dns_has_lost_are_found_by_remembered_and_passed_on_addresses(
+    network: FakeNetwork,
+) -> None:
+    first, second, third = network.three()
+    network.has_dns = False
+    first.volume.write("peers/galera-2", second.address)
+    second.volume.write("peers/galera-3", third.address)
+    rounds = [sorted(answer["member"] for answer in first.parts.peers.ask_all()) for _ in range(2)]
     assert rounds == [["galera-2"], ["galera-2", "galera-3"]]
 
 
-def test_a_silent_peer_gives_no_answer(files):
+def test_a_volume_that_cannot_be_read_hides_no_peer(network: FakeNetwork) -> None:
+    first, _ = network.add("galera-1", "127.0.1.1"), network.add("galera-2", "127.0.1.2")
+    (first.volume.keep / "peers/unreadable").mkdir()
+    assert [answer["member"] for answer in first.parts.peers.ask_all()] == ["galera-2"]
+
+
+def test_a_silent_peer_gives_no_answer(tmp_path: Path) -> None:
+    peers = replace(parts_in(tmp_path).peers, listed=lambda _: ["127.0.0.1"], seconds=0.05)
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        assert peers_of(files, silent.getsockname()[1], seconds=0.05).ask_all() == []
+        assert replace(peers, port=silent.getsockname()[1]).ask_all() == []
 
 
-def show_view(files, *addresses):
+def show_view(state: State, *addresses: str) -> None:
     entries = (
         f"0000000{n}-e5b1-11f1-8e0a-3f2f5b1c7d11/m{n}/{address}:0" for n, address in enumerate(addresses, 2)
     )
-    files.write("view_now", f"history {','.join(entries)}")
-
-
-def has_outsider(peers):
-    peers.report_outsiders()
-    return peers.files.has("peer-outside")
+    state.view_now = f"history {','.join(entries)}"
 
 
 @pytest.mark.parametrize(
-    ("resolved", "registered", "more", "is_outside"),
-    [
-        ("127.0.0.1", "127.0.0.2", {}, False),
-        ("127.0.0.3", "127.0.0.2", {}, True),
-        ("127.0.0.1", "127.0.0.3", {}, True),
-        ("127.0.0.1", "127.0.0.3", {"etcd_silent": "yes"}, False),
-        ("127.0.0.1", "no address", {}, False),
-        ("127.0.0.3", "127.0.0.3", {"status": "connected no u"}, False),
-    ],
+    ("listed", "is_outside"), [("127.0.0.2", False), ("127.0.0.3", True), ("no address", False)]
 )
-def test_a_listed_peer_outside_the_view_is_noticed(files, resolved, registered, more, is_outside):
-    show_view(files, "127.0.0.1", "127.0.0.2")
-    entry = base64.b64encode(f'{{"member":"m","address":"{registered}"}}'.encode()).decode()
-    for name, text in {"registered": f"damaged\n{entry}", **more}.items():
-        files.write(name, text)
-    assert has_outsider(peers_of(files, 0, resolved)) == is_outside
+def test_a_listed_peer_outside_the_view_is_noticed(tmp_path: Path, listed: str, *, is_outside: bool) -> None:
+    peers = replace(parts_in(tmp_path).peers, listed=lambda _: ["127.0.0.1", listed])
+    show_view(peers.state, "127.0.0.1", "127.0.0.2")
+    assert peers.has_one_outside_view() == is_outside
 
 
-def test_a_nameless_peer_outside_the_view_is_noticed_while_it_listens(files):
-    show_view(files, "127.0.0.1")
-    (files.keep_dir / "peers/galera-3").write_text("127.0.0.3\n")
-    with socket.create_server(("127.0.0.3", 0)) as listener:
-        peers = peers_of(files, listener.getsockname()[1])
-        assert has_outsider(peers)
-    assert not has_outsider(peers)
+def test_a_nameless_peer_outside_the_view_is_noticed_while_it_listens(tmp_path: Path) -> None:
+    peers = parts_in(tmp_path).peers
+    show_view(peers.state, "127.0.0.1")
+    peers.state.volume.write("peers/galera-3", "127.0.0.3")
+    with socket.socket() as peer:
+        peer.bind(("127.0.0.3", 0))
+        peers = replace(peers, port=peer.getsockname()[1])
+        assert not peers.has_one_outside_view()
+        peer.listen()
+        assert peers.has_one_outside_view()
 
 
-def test_a_peer_is_forgotten_a_week_after_it_left_the_view(files):
-    files.write("server_pid", str(os.getpid()))
+def test_a_peer_is_forgotten_a_week_after_it_left_the_view(tmp_path: Path) -> None:
+    peers = parts_in(tmp_path).peers
+    run_fake_server(peers.state)
+    directory = peers.state.volume.keep / "peers"
     for name, days in {"stays": 30, "left-lately": 6, "left-long-ago": 8}.items():
-        (file := files.keep_dir / "peers" / name).write_text("10.0.0.7\n")
-        os.utime(file, (time.time() - days * 86400,) * 2)
-    for view in ("m2,stays", "m2"):
-        (files.keep_dir / "view").write_text(f"uuid 1 {view}\n")
-        Addresses(files, "").forget_departed()
-    kept = {file.name: file.read_text() for file in (files.keep_dir / "peers").iterdir()}
+        (directory / name).write_text("10.0.0.7\n")
+        os.utime(directory / name, (time.time() - days * 86400,) * 2)
+    for view in (["galera-1", "stays"], ["galera-1"]):
+        peers.addresses.forget_departed(view)
+    kept = {file.name: file.read_text() for file in directory.iterdir()}
     assert kept == dict.fromkeys(("stays", "left-lately"), "10.0.0.7\n")
-
-
-def test_a_volume_that_cannot_be_read_hides_no_peer(tmp_path, files):
-    (files.keep_dir / "peers/unreadable").mkdir()
-    with serving(FakePeers(tmp_path).member("galera-2", "10.0.0.2")) as port:
-        assert [answer["member"] for answer in peers_of(files, port).ask_all()] == ["galera-2"]

@@ -1,37 +1,46 @@
-"""When a member waits before it joins again after a stall."""
+"""When a member waits before it joins again: after a stall, or on a full disk."""
+
+from pathlib import Path
 
 import pytest
 
-from tests.unit.services.galera.shell import FakePeers, Shell
+from galera_swarm.services.supervisor.election.rounds import Round
+from galera_swarm.services.supervisor.election.standing import Data, Kind
+from galera_swarm.services.supervisor.election.table import Verdict
+from galera_swarm.services.supervisor.lifecycle.obstacles import Obstacles
+from tests.unit.services.supervisor.lifecycle.members import FakeClock, parts_in, recovery_of, set_free_space
 
 
 @pytest.mark.parametrize(
-    ("kilobytes", "data", "discard", "code"),
+    ("kib", "kind", "discard", "code"),
     [
         (0, "position", "", "disk-full"),
-        (70000, "position", "", ""),
-        (0, "null", "", ""),
-        (0, "position", "yes", ""),
+        (70000, "position", "", None),
+        (0, "null", "", None),
+        (0, "position", "yes", None),
     ],
 )
 def test_a_member_joins_on_a_full_disk_only_to_replace_its_data(
-    shell: Shell, peers: FakePeers, kilobytes: int, data: str, discard: str, code: str
+    tmp_path: Path, kib: int, kind: Kind, discard: str, code: str | None
 ) -> None:
-    peers.free_space(kilobytes)
-    asked = (
-        f'verdict_field() {{ echo {discard}; }}; data={data}; may_join || sed -n s/^code=//p <<<"$verdict"'
-    )
-    assert shell.run(asked) == code
+    parts = parts_in(tmp_path)
+    parts.own.recovered = (parts.state.epoch, Data(kind=kind))
+    set_free_space(parts.state, kib)
+    held = Round(Verdict("join", "", "", discard=discard), [])
+    found = Obstacles(parts.own, recovery_of(parts), FakeClock()).find(held)
+    assert (found and found.code) == code
 
 
-def test_a_member_that_stalls_again_and_again_waits_longer_each_time(shell: Shell) -> None:
-    output = shell.run(
-        "unset SECONDS; SECONDS=5 data=none; for s in 0 9 39 69 129 249 489 1100; do ((SECONDS += s));"
-        ': >"$run_dir/left_stalled"; count_stall; may_join; echo "$?:$((join_not_before - SECONDS))"; done'
-    )
-    assert output.split() == ["0:0", "1:30", "1:60", "1:120", "1:240", "1:480", "1:480", "0:0"]
-
-
-def test_a_clock_that_was_set_back_does_not_delay_a_join(shell: Shell) -> None:
-    script = "data=none; pause 0; SECONDS=-86400; pause 0; may_join && echo joins || echo waits"
-    assert shell.run(script).strip() == "joins"
+def test_a_member_that_stalls_again_and_again_waits_longer_each_time(tmp_path: Path) -> None:
+    """The count begins again once it has run for ten minutes."""
+    parts, clock, waits = parts_in(tmp_path), FakeClock(), []
+    obstacles = Obstacles(parts.own, recovery_of(parts), clock)
+    for seconds_until_stall in (0, 9, 9, 9, 9, 9, 599, 600):
+        clock.now += seconds_until_stall
+        stalled_at = clock.now
+        obstacles.count_stall()
+        while found := obstacles.find(Round(Verdict("join", "", ""), [])):
+            assert found.code == "stall-backoff"
+            clock.now += 5
+        waits.append(clock.now - stalled_at)
+    assert waits == [0, 30, 60, 120, 240, 480, 480, 0]

@@ -1,79 +1,116 @@
-"""When a member that lacks processes or file descriptors restarts its server. `sleep` is the fake server."""
+"""When a member that lacks processes or file descriptors restarts its server. /proc is a fake."""
 
-import shutil
+import threading
+import time
+from collections.abc import Iterable
 from pathlib import Path
+from signal import SIGTERM
 
 import pytest
 
-from tests.unit.services.galera.shell import FakePeers, Shell
+from galera_swarm.services.supervisor.data.grastate import read_grastate, write_grastate
+from galera_swarm.services.supervisor.lifecycle import resources
+from galera_swarm.services.supervisor.lifecycle.resources import ResourceGuard
+from galera_swarm.services.supervisor.lifecycle.server_process import LogCopy, ServerProcess
+from galera_swarm.services.supervisor.member import NO_ANSWER, NULL_UUID, Health, Notified, Result
+from tests.unit.services.supervisor.lifecycle.members import UUID_A, parts_in, run_fake_server
 
 SYNCED = "Shifting JOINER -> JOINED (TO: 7)\nShifting JOINED -> SYNCED (TO: 7)\n"
+LOST = "[ERROR] WSREP: Notification command failed: {}: notify\n"
+
+
+class Guarded:
+    def __init__(self, root: Path) -> None:
+        self.state = parts_in(root).state
+        self.state.log.write_text(SYNCED)
+        self.signals = run_fake_server(self.state)
+        self.guard = ResourceGuard(
+            self.state, ServerProcess(self.state, LogCopy(self.state.log), list), str(root / "proc")
+        )
+
+    def restarts(self, turns: int = 40) -> bool:
+        for _ in range(turns):
+            self.guard.turn()
+        assert self.signals == [SIGTERM] * ("[v1 out-of-resources]" in self.state.incident)
+        assert self.state.steps_down or not self.signals
+        return bool(self.signals)
 
 
 @pytest.fixture
-def member(tmp_path: Path) -> Shell:
-    made = FakePeers(tmp_path).member("galera-1", "10.0.0.1")
-    made.log.write_text(SYNCED)
-    for name, text in {"phase": "joining", "status": "synced yes -", "was_primary": "yes"}.items():
-        (made.run_dir / name).write_text(f"{text}\n")
-    return made
+def member(tmp_path: Path) -> Guarded:
+    return Guarded(tmp_path)
 
 
-def restarts(member: Shell, before: str = "", keeper: str = "$$") -> bool:
-    """Runs twenty turns of the guard, without its pauses."""
-    output = member.run(f"""
-        sleep 600 >/dev/null 2>&1 & server_pid=$!
-        {before}
-        turns=0; pause() {{ ((++turns <= 20)); }}; kill_when_idle() {{ wait "$1"; echo "status $?"; }}
-        guard_resources {keeper}
-        kill -KILL "$server_pid" 2>/dev/null || :""")
-    assert ("status 143" in output) == ("[v1 out-of-resources]" in output)
-    return "status 143" in output
+def allow_threads(monkeypatch: pytest.MonkeyPatch, outcomes: Iterable[bool] = ()) -> None:
+    """After these, no thread can start."""
+    remaining = iter(outcomes)
+
+    def start(_thread: threading.Thread) -> None:
+        if not next(remaining, False):
+            raise RuntimeError
+
+    monkeypatch.setattr(resources.threading.Thread, "start", start)
 
 
-GONE = "99999999"
+def told(status: str) -> dict[str, Notified]:
+    return {"notified": Notified(status=status, is_primary=True)}
+
+
 STATES = {
     "Synced": (SYNCED, {}, True),
-    "Synced, but notify has failed": (SYNCED, {"status": "joiner yes -"}, True),
+    "Synced, but notify has failed": (SYNCED, told("joiner"), True),
     "without quorum": (SYNCED + "Shifting SYNCED -> OPEN (TO: 7)\n", {}, True),
     "with quorum again": ("Shifting SYNCED -> OPEN (TO: 7)\nRestored state OPEN -> SYNCED (7)\n", {}, True),
     "Synced, with a truncated log": ("", {}, True),
     "a donor": (SYNCED + "Shifting SYNCED -> DONOR/DESYNCED (TO: 7)\n", {}, False),
-    "a donor with a truncated log": ("", {"status": "donor yes -"}, False),
+    "a donor with a truncated log": ("", told("donor"), False),
     "a joiner": ("Shifting PRIMARY -> JOINER (TO: 7)\n", {}, False),
     "catching up": ("Shifting JOINER -> JOINED (TO: 7)\n", {}, False),
-    "starting": ("InnoDB: Starting crash recovery\n", {"status": ""}, False),
-    "stopping": (SYNCED, {"phase": "stopping"}, False),
-    "stopping for an election": (SYNCED, {"step_down": ""}, False),
+    "starting": ("InnoDB: Starting crash recovery\n", told(""), False),
+    "stopping": (SYNCED, {"activity": "stopping"}, False),
+    "stopping for an election": (SYNCED, {"steps_down": True}, False),
 }
 
 
-@pytest.mark.parametrize(("log", "files", "is_restarted"), STATES.values(), ids=STATES)
+@pytest.mark.parametrize(("log", "attributes", "is_restarted"), STATES.values(), ids=STATES)
 def test_a_lack_of_processes_interrupts_no_work(
-    member: Shell, log: str, files: dict[str, str], is_restarted: bool
+    member: Guarded,
+    monkeypatch: pytest.MonkeyPatch,
+    log: str,
+    attributes: dict[str, object],
+    is_restarted: bool,
 ) -> None:
-    member.log.write_text(log)
-    for name, text in files.items():
-        (member.run_dir / name).write_text(text)
-    assert restarts(member, keeper=GONE) == is_restarted
+    member.state.log.write_text(log)
+    for name, value in attributes.items():
+        setattr(member.state, name, value)
+    allow_threads(monkeypatch)
+    assert member.restarts() == is_restarted
 
 
-def test_the_supervisor_may_find_the_lack_of_processes(member: Shell) -> None:
-    (member.run_dir / "lacks_processes").touch()
-    assert restarts(member)
+def test_only_a_lasting_lack_of_processes_counts(member: Guarded, monkeypatch: pytest.MonkeyPatch) -> None:
+    allow_threads(monkeypatch, [*[False] * 28, True])
+    assert not member.restarts(turns=60)
+    assert member.restarts(turns=5)
+    assert "ran out of processes" in member.state.incident
 
 
 @pytest.mark.parametrize(
     ("limit", "poll", "is_restarted"),
-    [(3, "no no answer over SQL", True), (3, "yes Synced", False), (100, "no no answer over SQL", False)],
+    [
+        (3, Result(Health.NO, NO_ANSWER), True),
+        (3, Result(Health.YES, "Synced"), False),
+        (100, Result(Health.NO, NO_ANSWER), False),
+    ],
 )
 def test_only_a_silent_server_without_a_free_descriptor_is_restarted(
-    member: Shell, limit: int, poll: str, is_restarted: bool
+    member: Guarded, limit: int, poll: Result, is_restarted: bool
 ) -> None:
-    before = f"""until [[ $(</proc/$server_pid/stat) == *"(sleep) S"* ]]; do :; done
-        {shutil.which("prlimit")} --pid "$server_pid" --nofile={limit}:
-        echo "9${{EPOCHREALTIME/[.,]/}} {poll}" >"$run_dir/serves" """
-    assert restarts(member, before) == is_restarted
+    process = Path(member.guard.proc, str(member.state.server_pid))
+    for descriptor in range(3):
+        (process / f"fd/{descriptor}").mkdir(parents=True)
+    (process / "limits").write_text(f"Max open files            {limit}     4096     files\n")
+    member.state.last_poll, member.state.progress = poll, (time.monotonic() + 300, 7, "")
+    assert member.restarts() == is_restarted
 
 
 @pytest.mark.parametrize(
@@ -85,15 +122,23 @@ def test_only_a_silent_server_without_a_free_descriptor_is_restarted(
         ("1 (Operation not permitted)", False),
     ],
 )
-def test_a_lost_notification_restarts_the_server(member: Shell, failure: str, is_restarted: bool) -> None:
-    member.log.write_text(f"{SYNCED}[ERROR] WSREP: Notification command failed: {failure}: notify\n")
-    assert restarts(member, "check_notifications") == is_restarted
+def test_a_lost_notification_restarts_the_server(member: Guarded, failure: str, is_restarted: bool) -> None:
+    member.state.log.write_text(SYNCED + LOST.format(failure))
+    assert member.restarts() == is_restarted
 
 
-def test_a_job_is_started_again_only_after_it_has_ended(member: Shell) -> None:
-    script = """job() { echo started >>"$run_dir/starts"; read -r _ <"$run_dir/end"; }
-        mkfifo "$run_dir/end"; start_job job
-        for _ in 1 2; do start_missing_jobs "${member_jobs[@]}"; start_missing_jobs job
-            echo >"$run_dir/end"; wait; done
-        cat "$run_dir/starts" """
-    assert member.run(script).split() == ["started"] * 2
+@pytest.mark.parametrize(
+    ("log", "uuid"),
+    [
+        (LOST.format("24 (Too many open files)") + "WSREP: Ignoring error 'Table'", NULL_UUID),
+        (LOST.format("24 (Too many open files)"), UUID_A),
+        ("Too many open files\nWSREP: Ignoring error 'Table'", UUID_A),
+    ],
+    ids=["ignored error", "no error", "not restarted"],
+)
+def test_a_schema_change_that_may_have_failed_leads_to_an_sst(member: Guarded, log: str, uuid: str) -> None:
+    write_grastate(member.state.volume, UUID_A, 50)
+    member.state.log.write_text(SYNCED + log)
+    member.restarts()
+    member.guard.distrust_skipped_ddl()
+    assert read_grastate(member.state.volume).uuid == uuid

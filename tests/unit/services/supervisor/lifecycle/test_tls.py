@@ -1,69 +1,96 @@
-"""The member's copy of its certificate, and when it is reloaded."""
+"""The member's copy of its certificate, when it is reloaded, and which transfers are encrypted."""
 
 import os
+import subprocess
+from importlib.resources import files
+from pathlib import Path
 
 import pytest
 
-from tests.unit.services.galera.shell import Shell
+from galera_swarm.services.supervisor.flavors.options import provider_options, server_options
+from galera_swarm.services.supervisor.lifecycle.certificates import Certificates
+from galera_swarm.services.supervisor.sql import SqlError
+from tests.unit.services.supervisor.lifecycle.fake_programs import FakePrograms
+from tests.unit.services.supervisor.lifecycle.members import FakeSession, parts_in, run_fake_server
+
+NAMES = ("clients.pem", "members.pem", "members-authority.pem")
 
 
-def test_without_tls_no_option_is_set(shell: Shell) -> None:
-    assert (
-        shell.run("tls_options; await_certificates; renew_certificates; ls $run_dir/tls 2>&1 | wc -l") == "1"
-    )
+def certificates_in(
+    root: Path, session: FakeSession, clients: str = "optional", members: str = ""
+) -> Certificates:
+    """Return those of a Primary member, which it has copied."""
+    parts = parts_in(root, tls_clients=clients, tls_members=members)
+    for name in NAMES:
+        (parts.paths.tls / name).write_text("one\n")
+    made = Certificates(parts.settings, parts.paths, parts.state, lambda: session, lambda: session)
+    made.await_all()
+    run_fake_server(parts.state)
+    return made
+
+
+def test_without_tls_no_option_is_set(tmp_path: Path) -> None:
+    certificates = certificates_in(tmp_path, session := FakeSession(), clients="")
+    certificates.turn()
+    assert certificates.start_options() == session.statements == []
+    assert not (tmp_path / "run/tls").exists()
+
+
+def test_a_member_waits_for_its_certificate(tmp_path: Path) -> None:
+    certificates = certificates_in(tmp_path, FakeSession())
+    (tmp_path / "tls/clients.pem").unlink()
+    certificates.await_all(sleep=lambda _: (tmp_path / "tls/clients.pem").write_text("late\n"))
+    assert certificates.state.reason.endswith("[v1 no-certificates]")
+    assert (tmp_path / "run/tls/clients.pem").read_text() == "late\n"
 
 
 @pytest.mark.parametrize(("seconds", "flushes"), [(0, 0), (60, 1), (-60, 1)])
-def test_a_new_certificate_is_loaded_whatever_its_timestamp(shell: Shell, seconds: int, flushes: int) -> None:
-    laid = shell.peers.root / "laid"
-    laid.mkdir()
-    certificate = laid / "clients.pem"
-    certificate.write_text("one")
-    (shell.peers.root / "secrets" / "galera_monitor_password").write_text("m\n")
-    shell.peers.program("mariadb", 'printf "%s\\n" "${@: -1}" >>"$run_dir/asked"')
-    shell.run("await_certificates", GALERA_TLS_CLIENTS="optional", tls_dir=str(laid))
+def test_a_new_certificate_is_loaded_whatever_its_timestamp(
+    tmp_path: Path, seconds: int, flushes: int
+) -> None:
+    certificates, laid = certificates_in(tmp_path, session := FakeSession()), tmp_path / "tls/clients.pem"
     if seconds:
-        taken = certificate.stat().st_mtime
-        certificate.write_text("two")
-        os.utime(certificate, (taken + seconds, taken + seconds))
-    shell.run("renew_certificates; renew_certificates", GALERA_TLS_CLIENTS="optional", tls_dir=str(laid))
-    asked = shell.run_dir / "asked"
-    assert (asked.read_text() if asked.exists() else "").count("FLUSH LOCAL SSL") == flushes
-    assert (shell.run_dir / "tls" / "clients.pem").read_text() == certificate.read_text()
+        taken = laid.stat().st_mtime
+        laid.write_text("two\n")
+        os.utime(laid, (taken + seconds, taken + seconds))
+    certificates.turn()
+    certificates.turn()
+    assert session.statements == ["FLUSH LOCAL SSL"] * flushes
+    assert (tmp_path / "run/tls/clients.pem").read_text() == laid.read_text()
 
 
-@pytest.mark.parametrize("renewed", [True, False], ids=["renewed", "lost"])
-def test_a_server_starts_with_files_written_while_its_member_waited(shell: Shell, *, renewed: bool) -> None:
+@pytest.mark.parametrize("is_renewed", [True, False], ids=["renewed", "lost"])
+def test_a_server_starts_with_files_written_while_its_member_waited(
+    tmp_path: Path, *, is_renewed: bool
+) -> None:
     """If a file is lost by then, the copy is used: the decision is made, and peers rely on it."""
-    laid = shell.peers.root / "laid"
-    laid.mkdir()
-    names = ("clients.pem", "members.pem", "members-authority.pem")
-    for name in names:
-        (laid / name).write_text("one")
-    shell.peers.program("mariadbd", 'cat "$run_dir"/tls/*.pem >"$run_dir/shown"')
-    change = "printf two | tee $tls_dir/{clients,members,members-authority}.pem >/dev/null"
-    script = f"await_certificates; {change if renewed else 'rm $tls_dir/*'}"
-    start = 'node_address=10.0.0.1 view_floor=-1 action=birth; start_server "" - --wsrep-new-cluster && wait'
-    more = {"GALERA_TLS_CLIENTS": "optional", "GALERA_TLS_MEMBERS": "required", "tls_dir": str(laid)}
-    assert shell.run(f"{script}; {start}", **more) == ""
-    assert (shell.run_dir / "shown").read_text() == ("two" if renewed else "one") * len(names)
+    certificates = certificates_in(tmp_path, FakeSession(), members="required")
+    for laid in (tmp_path / "tls" / name for name in NAMES):
+        laid.unlink()
+        if is_renewed:
+            laid.write_text("two\n")
+    certificates.start_options()
+    assert {(tmp_path / "run/tls" / name).read_text() for name in NAMES} == {
+        "two\n" if is_renewed else "one\n"
+    }
 
 
-def test_a_failed_reload_is_retried(shell: Shell) -> None:
-    laid = shell.peers.root / "laid"
-    laid.mkdir()
-    (laid / "clients.pem").write_text("one")
-    (shell.peers.root / "secrets" / "galera_monitor_password").write_text("m\n")
-    shell.peers.program("mariadb", "echo 'not now' >&2; exit 1")
-    script = (
-        "await_certificates; touch -d tomorrow $tls_dir/clients.pem; renew_certificates; renew_certificates"
+def test_a_failed_reload_is_retried(tmp_path: Path) -> None:
+    def refuse(_statement: str) -> list[tuple[str]]:
+        raise SqlError(1105, "not now")
+
+    certificates = certificates_in(tmp_path, FakeSession(refuse))
+    os.utime(tmp_path / "tls/clients.pem", (1, 1))
+    certificates.turn()
+    certificates.turn()
+    assert (
+        certificates.state.log.read_text().count("Cannot load the new certificates yet: ERROR 1105: not now")
+        == 2
     )
-    output = shell.run(script, GALERA_TLS_CLIENTS="optional", tls_dir=str(laid))
-    assert output.count("Cannot load the new certificates yet: not now") == 2
 
 
 @pytest.mark.parametrize(
-    ("files", "clients", "times"),
+    ("laid", "clients", "times"),
     [
         ({}, "optional", 0),
         ({"clients": "required\n"}, "optional", 0),
@@ -73,37 +100,57 @@ def test_a_failed_reload_is_retried(shell: Shell) -> None:
     ],
 )
 def test_clients_without_tls_are_refused_once_both_files_agree(
-    shell: Shell, files: dict[str, str], clients: str, times: int
+    tmp_path: Path, laid: dict[str, str], clients: str, times: int
 ) -> None:
     """The settings are written before the stack's own clients change, and the other file afterwards."""
-    laid = shell.peers.root / "laid"
-    laid.mkdir()
-    for name, text in files.items():
-        (laid / name).write_text(text)
-    asked = shell.peers.root / "asked"
-    shell.peers.program("mariadb", f'printf "%s\\n" "${{@: -1}}" >>{asked}')
-    (shell.peers.root / "secrets" / "galera_root_password").write_text("r\n")
-    output = shell.run(
-        "apply_tls_requirement; apply_tls_requirement", GALERA_TLS_CLIENTS=clients, tls_dir=str(laid)
-    )
-    wanted = "SET GLOBAL require_secure_transport = ON\n" * times
-    assert (asked.read_text() if asked.exists() else "") == wanted
-    assert output.count("Refusing clients without TLS") == times
+    certificates = certificates_in(tmp_path, session := FakeSession(), clients)
+    for name, text in laid.items():
+        (tmp_path / "tls" / name).write_text(text)
+    certificates.turn()
+    certificates.turn()
+    assert session.statements == ["SET GLOBAL require_secure_transport = ON"] * times
+    assert certificates.state.log.read_text().count("Refusing clients without TLS") == times
+    assert certificates.start_options() == ["--require-secure-transport=ON"] * times
 
 
 @pytest.mark.parametrize(
-    ("mode", "options"),
+    ("mode", "expected"),
     [
-        ("", []),
-        ("optional", ["socket.ssl=yes", "socket.dynamic=yes", "evs.inactive_timeout=PT12S"]),
-        ("required", ["socket.ssl=yes"]),
+        ("", {"socket.ssl": None, "socket.dynamic": None, "evs.inactive_timeout": "PT4S"}),
+        ("optional", {"socket.ssl": "yes", "socket.dynamic": "yes", "evs.inactive_timeout": "PT12S"}),
+        ("required", {"socket.ssl": "yes", "socket.dynamic": None, "evs.inactive_timeout": "PT4S"}),
     ],
 )
-def test_the_tls_options_of_galera(shell: Shell, mode: str, options: list[str]) -> None:
-    output = shell.run("members_tls_options", GALERA_TLS_MEMBERS=mode).split(";")
-    assert set(options) <= set(output)
-    assert ("socket.dynamic=yes" in output) is ("socket.dynamic=yes" in options)
-    assert bool("".join(output)) is bool(options)
+def test_the_tls_options_of_galera(tmp_path: Path, mode: str, expected: dict[str, str | None]) -> None:
+    parts = parts_in(tmp_path, tls_members=mode)
+    options = dict(
+        each.split("=") for each in provider_options(parts.settings, parts.paths).split(";") if each
+    )
+    assert {name: options.get(name) for name in expected} == expected
+
+
+@pytest.mark.parametrize("mode", ["required", ""])
+def test_an_sst_fails_if_a_key_is_missing(tmp_path: Path, mode: str) -> None:
+    """With ssl-mode alone, MariaDB's SST script would fall back to plain text before 10.11.19."""
+    lines = server_options(parts_in(tmp_path, tls_members=mode).flavor, Path("library"))
+    assert ("encrypt=3" in lines) == ("[sst-tls]" in lines) == bool(mode)
+
+
+def transfer(root: Path, role: str, stdin: str, **variables: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(
+        [
+            str(files("galera_swarm.services") / "galera/wsrep_sst_galera_swarm"),
+            "--role",
+            role,
+            "--port",
+            "0",
+        ],
+        input=stdin,
+        env={"PATH": os.environ["PATH"], "run_dir": str(root), **variables},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
 
 
 @pytest.mark.parametrize(
@@ -119,29 +166,23 @@ def test_the_tls_options_of_galera(shell: Shell, mode: str, options: list[str]) 
     ],
 )
 def test_the_joiner_decides_whether_a_transfer_is_encrypted(
-    shell: Shell, role: str, mode: str, asked: str, *, is_encrypted: bool
+    tmp_path: Path, programs: FakePrograms, role: str, mode: str, asked: str, *, is_encrypted: bool
 ) -> None:
-    shell.peers.program("wsrep_sst_mariabackup", 'echo "$*"; [[ $* == *joiner* ]] || cat')
-    script = f'"$program_dir/wsrep_sst_galera_swarm" --role {role} --address 10.0.0.2'
-    expected = f"sst_user=mysql\nsst_password=\nsst_remote_user={asked.partition(':')[0]}\n"
-    for stdin, environment in (("", asked), (expected, "")):
-        more = {"GALERA_TLS_MEMBERS": mode, "WSREP_SST_OPT_REMOTE_AUTH": environment}
-        given = shell.run(script, stdin=stdin, **more)
+    programs.add("wsrep_sst_mariabackup", 'echo "$*"; [[ $* == *joiner* ]] || cat')
+    lines = f"sst_user=mysql\nsst_password=\nsst_remote_user={asked.partition(':')[0]}\n"
+    for stdin, credential in (("", asked), (lines, "")):
+        given = transfer(
+            tmp_path, role, stdin, GALERA_TLS_MEMBERS=mode, WSREP_SST_OPT_REMOTE_AUTH=credential
+        ).stdout
         assert ("--defaults-group-suffix -tls" in given) is is_encrypted
         assert f"--role {role}" in given
-        assert role == "joiner" or stdin.strip() in given, "its own script wants to hear it, too"
+        assert role == "joiner" or stdin.strip() in given, "the image's script reads it too"
 
 
-def test_a_donor_without_tls_refuses_a_joiner_that_requires_it(shell: Shell) -> None:
-    shell.peers.program("wsrep_sst_mariabackup", "echo sends")
-    script = '"$program_dir/wsrep_sst_galera_swarm" --role donor 2>&1; echo "status $?"'
-    output = shell.run(script, stdin="sst_remote_user=t\n", GALERA_TLS_MEMBERS="")
-    assert "this member has no TLS" in output
-    assert "status 22" in output
-    assert "sends" not in output
-
-
-def test_an_sst_fails_if_a_key_is_missing(shell: Shell) -> None:
-    """With ssl-mode alone, MariaDB's SST script would fall back to plain text before 10.11.19."""
-    assert "encrypt=3" in shell.run("transfer_tls_options", GALERA_TLS_MEMBERS="required").splitlines()
-    assert shell.run("transfer_tls_options", GALERA_TLS_MEMBERS="") == ""
+def test_a_donor_without_tls_refuses_a_joiner_that_requires_it(
+    tmp_path: Path, programs: FakePrograms
+) -> None:
+    programs.add("wsrep_sst_mariabackup", "echo sends")
+    done = transfer(tmp_path, "donor", "sst_remote_user=t\n")
+    assert "this member has no TLS" in done.stderr
+    assert (done.returncode, done.stdout) == (22, "")

@@ -1,43 +1,52 @@
 """What waits for work that answers no SQL."""
 
+from dataclasses import replace
+from pathlib import Path
+
 import pytest
 
-from tests.unit.services.galera.shell import Shell
-
-#: A fake server that works for $WORKS seconds after TERM, and exits after 1000.
-FAKE_SHUTDOWN = """
-server_pid=7 clock=0
-: >"$run_dir/was_primary"
-pause() { ((clock += $1, clock > WORKS)) || echo "$((clock / 10))" >"$worked_file"; }
-kill() { ((clock < 1000)) && if [[ $1 == -KILL ]]; then echo "killed at $clock" && exit; fi; }
-stop_for_election
-echo exited
-"""
+from galera_swarm.services.supervisor.election.rounds import Round
+from galera_swarm.services.supervisor.election.table import Verdict
+from galera_swarm.services.supervisor.lifecycle.obstacles import Obstacles
+from galera_swarm.services.supervisor.lifecycle.server_process import kill_when_idle
+from tests.unit.services.supervisor.lifecycle.fake_programs import FakePrograms
+from tests.unit.services.supervisor.lifecycle.members import FakeClock, park, parts_in, recovery_of
 
 
-@pytest.mark.parametrize(("works", "end"), [(0, "killed at 60"), (300, "killed at 359"), (990, "exited")])
-def test_a_shutdown_is_killed_only_without_progress(shell: Shell, works: int, end: str) -> None:
-    assert shell.run(FAKE_SHUTDOWN, WORKS=str(works)).splitlines()[-1] == end
+@pytest.mark.parametrize(("works", "killed_at"), [(0, [60]), (300, [360]), (990, [])])
+def test_a_shutdown_is_killed_only_without_progress(tmp_path: Path, works: int, killed_at: list[int]) -> None:
+    """The fake server works for that many seconds, and exits after 1000."""
+    state, clock, kills = parts_in(tmp_path).state, FakeClock(), []
+
+    def has_ended(seconds: float) -> bool:
+        clock.sleep(seconds)
+        state.worked = min(clock.now, works) // 10
+        return clock.now >= 1000
+
+    kill_when_idle(state, has_ended, lambda: kills.append(clock.now))
+    assert kills == killed_at
 
 
 @pytest.mark.parametrize(
-    ("rows", "state", "runs"),
+    ("rows", "data", "discard", "runs"),
     [
-        (100000, "", 1),
-        (99999, "", 0),
-        (100000, "flaw=ddl", 0),
-        (100000, "data=lost", 0),
-        (100000, "discard=yes", 0),
+        (100000, {}, "", 1),
+        (99999, {}, "", 0),
+        (100000, {"flaw": "ddl"}, "", 0),
+        (100000, {"kind": "lost"}, "", 0),
+        (100000, {}, "yes", 0),
     ],
 )
 def test_a_large_rollback_is_tried_once_unless_an_sst_follows(
-    shell: Shell, rows: int, state: str, runs: int
+    tmp_path: Path, programs: FakePrograms, rows: int, data: dict[str, str], discard: str, runs: int
 ) -> None:
-    (shell.run_dir / "recovery.log").write_text(f"cleaned up in total {rows} row operations to undo")
-    shell.peers.program("mariadbd", 'echo "$*"; exit 1')
-    fakes = 'verdict_field() { echo "${discard-}"; }; wait_for() { wait "$1"; waited=$?; }'
-    output = shell.run(
-        f"{fakes}; data=position flaw=no {state}; finish_rollback; finish_rollback && echo joins"
-    )
-    assert output.count("--innodb-fast-shutdown=0") == runs
-    assert output.endswith("joins")
+    parts, calls = park(parts_in(tmp_path)), tmp_path / "calls"
+    parts.own.recovered = (parts.state.epoch, replace(parts.own.data, **data))
+    calls.touch()
+    programs.add("mariadbd", f'echo "$*" >>{calls}; exit 1')
+    obstacles = Obstacles(parts.own, recovery_of(parts), FakeClock())
+    obstacles.recovery.log = f"cleaned up in total {rows} row operations to undo"
+    held = Round(Verdict("join", "", "", discard=discard), [])
+    assert bool(obstacles.find(held)) == bool(runs), "the peers are asked again after it"
+    assert obstacles.find(held) is None
+    assert calls.read_text().count("--innodb-fast-shutdown=0") == runs

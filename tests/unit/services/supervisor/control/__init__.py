@@ -1,0 +1,1 @@
+"""Tests of the member's interface for commands and for its server."""
