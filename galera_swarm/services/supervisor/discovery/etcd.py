@@ -107,18 +107,15 @@ class Etcd:
 
     def values(self, key: str) -> list[str]:
         """Return the key's value, or that of every key below it if it ends in a slash."""
-        end = (
-            {"range_end": _encoded(f"{key[:-1]}0")} if key.endswith("/") else {}
-        )  # "0" follows "/" in ASCII.
-        reply = self._call("/v3/kv/range", {"key": _encoded(key), **end})
+        query = {"key": _encoded(key)}
+        if key.endswith("/"):
+            query["range_end"] = _encoded(f"{key[:-1]}0")  # "0" follows "/" in ASCII.
+        reply = self._call("/v3/kv/range", query)
         with _understood():
-            entries = reply.get("kvs", [])
-            if reply.keys() - {"header", "kvs", "count"} or int(reply.get("count", 0)) != len(entries):
+            values = [each.get("value", "") for each in reply.get("kvs", []) if each["key"]]
+            if reply.keys() - {"header", "kvs", "count"} or reply.get("count", "0") != str(len(values)):
                 raise EtcdError
-            return [
-                base64.b64decode(each.get("value", ""), validate=True).decode(errors="replace")
-                for each in entries
-            ]
+            return [base64.b64decode(value, validate=True).decode(errors="replace") for value in values]
 
     def value(self, key: str) -> str:
         """Return nothing if the key does not exist."""
@@ -127,15 +124,11 @@ class Etcd:
     def transact(self, comparisons: Sequence[Json], writes: Sequence[Json]) -> bool:
         """Return whether every comparison holds. Only then do the writes happen."""
         reply = self._call("/v3/kv/txn", {"compare": comparisons, "success": writes})
-        if reply.get("succeeded") is True:
-            return True
-        if (
-            reply.keys() - {"header", "succeeded", "responses"}
-            or reply.get("succeeded")
-            or reply.get("responses")
-        ):
+        has_succeeded = reply.get("succeeded") is True
+        has_failed = not reply.get("succeeded") and not reply.get("responses")
+        if reply.keys() - {"header", "succeeded", "responses"} or not (has_succeeded or has_failed):
             raise EtcdError
-        return False
+        return has_succeeded
 
     def grant(self, seconds: int) -> str:
         """Create a lease, and return its id."""
