@@ -1,7 +1,7 @@
 """The loop around the writer role, and what it reads from the user's options."""
 
 import asyncio
-import signal
+import os
 from pathlib import Path
 
 import pytest
@@ -38,11 +38,27 @@ def test_a_dead_writer_is_not_waited_for_once_it_has_left_the_view(
     async def run() -> None:
         loop, claims = asyncio.get_running_loop(), asyncio.Event()
         member.server.on_catch_up = lambda: loop.call_soon_threadsafe(claims.set)
-        role = asyncio.create_task(main._keep_role(member.role, member.state))
+        role = asyncio.create_task(main._keep_role(member.role, member.state, main.Heartbeat()))
         await asyncio.wait_for(claims.wait(), 20)
         role.cancel()
 
     monkeypatch.setattr(health_port, "ask", ask)
-    monkeypatch.setattr(signal, "alarm", lambda _: None)
     asyncio.run(run())
     assert member.role.is_writer
+
+
+def test_the_heartbeat_ends_while_the_role_takes_no_turn(monkeypatch: pytest.MonkeyPatch) -> None:
+    reading, writing = os.pipe()
+    monkeypatch.setattr(main, "_TO_ENTRYPOINT", writing)
+
+    async def run() -> None:
+        heartbeat = main.Heartbeat()
+        for _ in range(30):
+            heartbeat.beat()
+        heartbeat.since_turn = 0
+        heartbeat.beat()
+
+    asyncio.run(run())
+    os.close(writing)
+    with open(reading, "rb") as beats:
+        assert beats.read() == b"\n" * 21

@@ -98,3 +98,8 @@ def test_a_failed_deletion_fails(member: IdleMember, monkeypatch) -> None:
     assert [incident.data for incident in member.kept.incidents()] == ["kept"]
     member.kept.acknowledge(times, deletes_data=True)
     assert not list(member.kept.incidents())
+
+
+def test_an_operators_copy_of_a_record_is_no_incident(member) -> None:
+    shutil.copytree(record_of(member), f"{record_of(member)}.bak")
+    assert len(list(member.kept.incidents())) == 1

@@ -3,7 +3,7 @@
 import threading
 from dataclasses import dataclass, field
 from pathlib import Path
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 from galera_swarm.services.supervisor import network, programs
 from galera_swarm.services.supervisor.bootstrap.initial import InitialBootstrap
@@ -48,6 +48,7 @@ class FakeProcess:
     """stops: the seconds that each stop has allowed, or None for as long as it makes progress."""
 
     stops: list[float | None] = field(default_factory=list)
+    log: Mock = field(default_factory=Mock)
 
     def stop_for_election(self, has_exited: threading.Event, seconds: float | None = None) -> None:
         self.stops.append(seconds)

@@ -84,3 +84,13 @@ def test_a_new_server_does_not_wait_since_it_starts_read_only(tmp_path: Path) ->
     member.state.has_lost_quorum, member.state.was_primary = True, False
     member.view("yes")
     assert (member.state.phase(), member.signals) == ("primary", [])
+
+
+def test_a_joiner_whose_sst_cannot_be_synced_does_not_serve(tmp_path: Path) -> None:
+    member = Notified(tmp_path)
+    member.state.was_primary = False
+    member.state.log.write_text("WSREP_SST: [INFO] Proceeding with SST\n")
+    member.notifications.sync_volume = lambda: (tmp_path / "missing").stat()
+    with pytest.raises(FileNotFoundError):
+        member.view("yes")
+    assert member.state.phase() != "primary"

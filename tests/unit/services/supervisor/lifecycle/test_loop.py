@@ -203,3 +203,15 @@ def test_a_member_waits_while_another_container_has_its_volume(tmp_path: Path) -
     with (member.volume.keep / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         assert member.reasons_while_waiting(then=lock.close, seconds=10) == {"volume-in-use"}
+
+
+def test_a_member_that_cannot_open_its_lock_holds_up_no_election(tmp_path: Path) -> None:
+    member, phases = Living(tmp_path), []
+    (lock := member.volume.keep / "lock").mkdir()
+
+    def repair() -> None:
+        phases.append(member.state.phase())
+        lock.rmdir()
+
+    assert member.reasons_while_waiting(repair, 0) == {"volume-unwritable"}
+    assert phases == ["failed"]

@@ -142,3 +142,15 @@ def test_a_schema_change_that_may_have_failed_leads_to_an_sst(member: Guarded, l
     member.restarts()
     member.guard.distrust_skipped_ddl()
     assert read_grastate(member.state.volume).uuid == uuid
+
+
+def test_a_flood_in_the_log_hides_no_verdict(tmp_path: Path) -> None:
+    member = Guarded(tmp_path)
+    verdict = "2027-01-01 12:00:00 2 [ERROR] WSREP: Inconsistency detected: by consensus\n"
+    member.state.log.write_text(verdict + "x" * (9 << 20))
+    member.guard.process.log.copy()
+    assert not member.restarts(5)
+    assert (member.state.volume.read("../galera-swarm-mark"), member.state.log.read_text()) == (
+        "inconsistent",
+        "",
+    )
