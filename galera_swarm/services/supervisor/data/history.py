@@ -63,7 +63,7 @@ class History:
         self._volume.remove_durably("view")
 
     def widen_view(self, primaries: Sequence[str]) -> None:
-        """A joiner whose last view has none of the Primary members must not bootstrap without them."""
+        """If the last view has none of the members that may commit next, elections must wait for them too."""
         if (view := self.view()) and primaries and set(view.members).isdisjoint(primaries):
             self._write_view(LastView(view.uuid, view.seqno, (*view.members, *primaries)))
 

@@ -9,7 +9,7 @@ declares the candidate absent. An attempt is a random id for one round of collec
 """
 
 import threading
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from typing import Literal
 
@@ -31,22 +31,30 @@ def is_obsolete(vote: str, standings: Iterable[Standing], absent: Collection[str
 
 
 class Ballot:
-    """Peers' requests are served by other threads."""
+    """Peers' requests are served by other threads. widen_view: adds members that the last view lacks."""
 
-    def __init__(self, state: State) -> None:
+    def __init__(self, state: State, widen_view: Callable[[Sequence[str]], None]) -> None:
+        self._widen_view = widen_view
         self._state, self._volume, self._lock = state, state.volume, threading.Lock()
 
     def current(self) -> str:
         return self._volume.read(_FILE)
 
     def grant(self, vote: str, seen_epoch: str) -> Outcome:
-        """A voter grants only in the epoch whose position the candidate saw."""
+        """A voter grants only in the epoch whose position the candidate saw.
+
+        The candidate may commit writes and crash before any voter has joined it, which ends the vote. So one
+        from outside the voter's last view is added to that, and later elections wait for it too.
+        """
+        candidate = vote.partition("/")[0]
         with self._lock:
             if self._state.phase() not in ("parked", "failed") or seen_epoch != self._state.epoch:
                 return "not-now"
-            if self.current().partition("/")[0] not in ("", vote.partition("/")[0]):
+            if self.current().partition("/")[0] not in ("", candidate):
                 return "promised"
             try:
+                if candidate != self._state.name:
+                    self._widen_view([candidate])
                 self._volume.write_durably(_FILE, vote)
             except OSError:
                 return "unwritable"

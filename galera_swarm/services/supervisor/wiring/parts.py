@@ -34,7 +34,8 @@ class Parts:
         self.state = state = State(settings.member, Volume(paths.data), paths.log, self.files.publish)
         state.activity, state.worked = "recovering", 0
         self.kept = KeptData(state.volume)
-        self.own = OwnAnswer(settings, state, History(state.volume), Ballot(state), flavor.series)
+        history = History(state.volume)
+        self.own = OwnAnswer(settings, state, history, Ballot(state, history.widen_view), flavor.series)
         self.status = Status(
             own=self.own,
             kept=self.kept,

@@ -100,7 +100,13 @@ class IdleMember:
         self.state = State("galera-1", self.volume, self.paths.log)
         self.history, self.kept = History(self.volume), KeptData(self.volume)
         self.recovery = Recovery(self.state, self.history, self.kept, self.flavor)
-        self.own = OwnAnswer(SETTINGS, self.state, self.history, Ballot(self.state), self.flavor.series)
+        self.own = OwnAnswer(
+            SETTINGS,
+            self.state,
+            self.history,
+            Ballot(self.state, self.history.widen_view),
+            self.flavor.series,
+        )
         self.bootstrap = InitialBootstrap(self.state, self.flavor)
 
     def put(self, files: dict[str, str]) -> None:

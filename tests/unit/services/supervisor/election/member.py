@@ -72,7 +72,9 @@ class Member:
         self.state.activity = "parked"
         settings = Settings(member=name, flavor=flavor)
         self.history, self.flavor = History(self.volume), flavor_of(settings, self.paths)
-        self.own = OwnAnswer(settings, self.state, self.history, Ballot(self.state), series=1011)
+        self.own = OwnAnswer(
+            settings, self.state, self.history, Ballot(self.state, self.history.widen_view), series=1011
+        )
         self.recovery = Recovery(self.state, self.history, KeptData(self.volume), self.flavor)
         self.bootstrap = InitialBootstrap(self.state, self.flavor)
         self.network, self.process = FakeNetwork(), FakeProcess()

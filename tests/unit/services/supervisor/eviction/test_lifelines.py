@@ -61,7 +61,7 @@ def serving(state, token="token"):  # noqa: S107 -- a fake
         state=state,
         exchange=Exchange("test", token),
         addresses=Addresses(state),
-        ballot=Ballot(state),
+        ballot=Ballot(state, list),
         answer=lambda _: {"member": state.name},
     )
 

@@ -53,7 +53,8 @@ class Supervisor:
         self._answered: tuple[object, Answer] = (None, {})
         self.state = state = State(machine.name, machine.volume, self.log, self._publish, self._news)
         state.kill = lambda pid, signal: self.server.exit()
-        self._history, self._ballot = History(machine.volume), Ballot(state)
+        self._history = History(machine.volume)
+        self._ballot = Ballot(state, self._history.widen_view)
         self._own = OwnAnswer(fake_parts.FAKE_SETTINGS, state, self._history, self._ballot, series=1104)
         self.notifications = Notifications(
             state=state,
