@@ -73,7 +73,7 @@ class TriedConfigurationProvider(StatelessProvider):
         return CreateResult("tried", outs={**without_provider(props), "writer": writer})
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """Treat a state from before TLS support as one without TLS.
+        """Treat a state from before TLS support as one without TLS, and one without a Python as unchanged.
 
         Tables that are not InnoDB, copied roles and accounts that would be locked out are refused here, so
         that a preview already stops the run.
@@ -84,7 +84,8 @@ class TriedConfigurationProvider(StatelessProvider):
             require_no_copied_roles(_news)
         if _news.get("proxied_from") and not holds_unknown(_news["members"]):
             require_no_host_accounts(_news)
-        return super().diff(_id, {"tls": WITHOUT_TLS, **_olds}, _news)
+        assumed = {"tls": WITHOUT_TLS, "python_image": _news.get("python_image")}
+        return super().diff(_id, {**assumed, **_olds}, _news)
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         """Validate again. Backup agents are required if the stack had them and still declares them."""

@@ -70,7 +70,12 @@ OF_GALERA: dict[str, tuple[Callable[[], Resource], set[str]]] = {
         lambda: galera.TriedConfiguration(
             "r",
             galera.TriedConfigurationArgs(
-                members=[VOLUME], image="mariadb", scripts="s", my_cnf="c", settings={"a": "b"}
+                members=[VOLUME],
+                image="mariadb",
+                scripts="s",
+                python_image="python",
+                my_cnf="c",
+                settings={"a": "b"},
             ),
         ),
         {"my_cnf"},

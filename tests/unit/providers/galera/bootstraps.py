@@ -50,7 +50,7 @@ def was_destroyed(server: FakeServer) -> None:
 
 
 def starts(clock: FakeClock, server: FakeServer, after_seconds: float = 5.0) -> None:
-    """Simulate a member that uses its permit after a while, as services/galera does."""
+    """Simulate a member that uses its permit after a while, as its supervisor does."""
 
     def live() -> None:
         offer = volume(server) / ".galera-swarm" / "birth"

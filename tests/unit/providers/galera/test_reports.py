@@ -4,8 +4,11 @@ from pathlib import Path
 
 import pytest
 
+from galera_swarm.services.supervisor.reports import Reports
+from galera_swarm.services.supervisor.run_files import RunFiles
+from galera_swarm.services.supervisor.state import State
+from galera_swarm.services.supervisor.volume import Volume
 from providers.galera.reports import Report, parse_report
-from tests.unit.services.galera.shell import FakePeers
 
 
 @pytest.mark.parametrize(
@@ -27,10 +30,12 @@ def test_a_line_is_parsed(line: str, code: str, text: str) -> None:
     assert parse_report(line) == Report(code=code, text=text)
 
 
-def test_a_reason_is_one_line_in_the_log_and_in_its_file(tmp_path: Path) -> None:
-    member = FakePeers(tmp_path).member("galera-1", "10.0.0.1")
-    logged = member.run('set_reason server-exited "$text"', text="100% [v1 primary]\nsecond \\n line")
+def test_a_reason_is_one_line_in_the_log_and_in_its_file(
+    tmp_path: Path, capfd: pytest.CaptureFixture[str]
+) -> None:
+    state = State("galera-1", Volume(tmp_path), tmp_path / "log", publish=RunFiles(tmp_path).publish)
+    Reports(state).set_reason("server-exited", "100% [v1 primary]\nsecond \\n line")
     wanted = Report(code="server-exited", text="100% [v1 primary] second \\n line")
-    assert parse_report(logged) == parse_report((member.run_dir / "reason").read_text()) == wanted
-    member.run("clear_reason")
-    assert not (member.run_dir / "reason").exists()
+    assert parse_report(capfd.readouterr().out) == parse_report((tmp_path / "reason").read_text()) == wanted
+    Reports(state).clear_reason("primary", "is Primary")
+    assert not (tmp_path / "reason").exists()

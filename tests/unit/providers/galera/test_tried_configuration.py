@@ -31,7 +31,9 @@ exec)
     *) echo 'innodb_page_size=16384 lower_case_table_names=0' ;;
     esac ;;
 inspect) printf 'image\tmariadb:11.8@sha256:1\n' ;;
-run) cat >"$root/stdin"; cat "$root/says"; exit "$(cat "$root/status" 2>/dev/null || echo 0)" ;;
+run)
+    case "$*" in *--entrypoint=python3*) cat; ! cat "$root/no-python" >&2 2>/dev/null; exit ;; esac
+    cat >"$root/stdin"; cat "$root/says"; exit "$(cat "$root/status" 2>/dev/null || echo 0)" ;;
 esac
 """
 
@@ -84,7 +86,7 @@ def props(network: FakeNetwork, **more: Any) -> dict[str, Any]:
     ]
     settings = {"GALERA_MAX_CONNECTIONS": "9"}
     given = {"image": IMAGE, "scripts": "the scripts\n", "my_cnf": MY_CNF, "settings": settings}
-    return {"members": members, "tls": WITHOUT_TLS, **given, **more}
+    return {"members": members, "tls": WITHOUT_TLS, "python_image": "python:3", **given, **more}
 
 
 def refused(network: FakeNetwork) -> str:
@@ -104,10 +106,36 @@ def test_an_accepted_configuration_is_validated_once_on_one_server(network: Fake
     assert "hush" not in "".join(calls(first))
 
 
-def test_what_a_killed_run_has_left_goes_first(network: FakeNetwork) -> None:
+def test_containers_are_removed_before_and_after(network: FakeNetwork) -> None:
     TriedConfigurationProvider().create(props(network))
     made = calls(network.servers[0])
-    assert made.index("rm -fv left") < len(made) - 1
+    steps = [call.split()[0] for call in made if call.startswith(("run ", "rm -fv left"))]
+    assert steps == ["rm", "run", "run", "rm"]
+
+
+def test_the_test_start_reads_the_python_of_its_own_first_container(network: FakeNetwork) -> None:
+    TriedConfigurationProvider().create(props(network))
+    copy = next(call for call in calls(network.servers[0]) if call.startswith("run "))
+    assert "--entrypoint=python3 python:3 -c" in copy
+    assert f"--volumes-from {copy.split()[2]}:ro" in run(network.servers[0])
+
+
+def test_without_a_python_nothing_is_validated_and_nothing_is_left(network: FakeNetwork) -> None:
+    for server in network.servers:
+        (server.root / "no-python").write_text("pull denied\n")
+    assert "could not be validated" in (message := refused(network))
+    assert "pull denied" in message
+    assert calls(network.servers[0])[-1] == "rm -fv left"
+    assert not (network.servers[0].root / "stdin").exists()
+
+
+@pytest.mark.parametrize(("stored", "changes"), [({}, False), ({"python_image": "python:2"}, True)])
+def test_only_another_python_repeats_the_validation(
+    network: FakeNetwork, stored: dict[str, str], changes: bool
+) -> None:
+    olds = {key: value for key, value in props(network).items() if key != "python_image"} | stored
+    found = TriedConfigurationProvider().diff("tried", olds, props(network))
+    assert (found.changes, found.replaces) == (changes, [])
 
 
 def test_the_data_is_like_that_of_a_member_that_runs(network: FakeNetwork) -> None:
