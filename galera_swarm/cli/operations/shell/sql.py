@@ -35,7 +35,9 @@ from providers.member_login import ROOT_CLIENT
 from providers.ssh import SshError, UnreachableError
 
 #: Runs in the container with the client's options as arguments.
-_CLIENT = f'export MYSQL_HISTFILE=/dev/null LC_ALL=C.UTF-8{ROOT_CLIENT} --default-character-set=utf8mb4 --comments "$@"'
+_CLIENT = f"""export MYSQL_HISTFILE=/dev/null LC_ALL=C.UTF-8
+{ROOT_CLIENT} --default-character-set=utf8mb4 --comments "$@"
+"""
 #: `--member` may name a read-only member. This replaces the usual init-command, so reads see all earlier
 #: commits, as those of any client do.
 _ALLOW_DDL = "--init-command=SET wsrep_OSU_method = TOI"
@@ -62,13 +64,10 @@ def run_sql(
     with servers[members[0].server].shared() as first:  # usually the writer's, so one login serves
         chosen = _chosen(members, member, first)
         host = first if chosen.server == members[0].server else servers[chosen.server]
-        adapt = (
-            dumps.for_mariadb
-            if "MariaDB" in outputs["database"].get("version", "MariaDB")
-            else dumps.for_percona
-        )
+        is_mariadb = "MariaDB" in (outputs["database"].get("version") or "MariaDB")
+        given = [*output, *[f"--database={database}"] * bool(database)]
         return _run_client(
-            host, chosen, statement, [*output, *[f"--database={database}"] * bool(database)], adapt
+            host, chosen, statement, given, dumps.for_mariadb if is_mariadb else dumps.for_percona
         )
 
 

@@ -7,10 +7,11 @@ import sys
 import pytest
 
 from galera_swarm.cli.client.hosts import hosts
-from galera_swarm.cli.client.members import Answer, is_writer, parse_answer, writer_of
+from galera_swarm.cli.client.members import Answer, is_writer, writer_of
 from galera_swarm.cli.client.stack import DeployedStack
 from galera_swarm.workstation.checkout import PROJECT, ROOT
 from galera_swarm.workstation.errors import ToolError
+from tests.unit.cli.operations.fake_galera import answer_of
 
 SYNCED = "wsrep_local_state_comment=Synced\nwsrep_cluster_status=Primary\n"
 #: galera-2 joined first: the third and second fields of a UUID are the high bits of its time.
@@ -84,7 +85,7 @@ def test_outputs_of_the_first_release_name_one_member_for_each_server():
     ],
 )
 def test_the_writer(answers, writer):
-    parsed = [Answer(failure="silent") if text is None else parse_answer(VIEW + text) for text in answers]
+    parsed = [Answer(failure="silent") if text is None else answer_of(VIEW + text) for text in answers]
     assert writer_of({f"galera-{n}": status for n, status in enumerate(parsed, 1)}) == writer
 
 
@@ -97,7 +98,7 @@ def test_the_writer(answers, writer):
     ],
 )
 def test_one_answer_can_identify_the_writer(answer, expected):
-    assert is_writer(parse_answer(VIEW + answer)) == expected
+    assert is_writer(answer_of(VIEW + answer)) == expected
 
 
 def test_outputs_are_read_from_a_state_file_as_pulumi_prints_them(stack, tmp_path):

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from galera_swarm.cli.client.consistency import parse_findings
+from galera_swarm.cli.client.consistency import Findings, Incident
 from galera_swarm.cli.client.declared import Declared
 from galera_swarm.cli.client.hosts import Host
 from galera_swarm.cli.client.stack import DeployedStack
@@ -183,8 +183,9 @@ class FakeCluster:
     def _member(self, server: str, number: int) -> live.MemberNow:
         member = live.MemberNow(member=f"galera-{number}", server=server, uuid=UUID, seqno="1040")
         if number in self.voted_out:
-            vote = "voted-out\t1798288069\tnew\tkept\tu:7\tgalera-1: success\tALTER TABLE t ADD c INT"
-            member = replace(member, findings=parse_findings([vote]))
+            vote = {"position": "u:7", "votes": "galera-1: success", "statement": "ALTER TABLE t ADD c INT"}
+            incident = Incident(time=1798288069, is_new=True, data="kept", **vote)
+            member = replace(member, findings=Findings(incidents=(incident,)))
         if number in self.synced:
             return replace(
                 member, state="Synced", status="Primary", size=str(len(self.synced)), **self.member

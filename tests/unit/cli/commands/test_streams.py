@@ -16,7 +16,7 @@ from contextlib import nullcontext
 from galera_swarm.cli.operations.shell.sql import _Batch
 from galera_swarm.streams import run_with_streams
 client = lambda *_: nullcontext(["sh", "-c", "seq 100000 2>/dev/null; true"])
-sys.exit(run_with_streams("galera-swarm", lambda: _Batch(client).run(io.BytesIO(), [])))
+sys.exit(run_with_streams("galera-swarm", lambda: _Batch(client, iter).run(io.BytesIO(), [])))
 """
 PROGRAMS = {
     "a command": ["tools/cli", "status", "--help"],

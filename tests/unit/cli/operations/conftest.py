@@ -8,6 +8,7 @@ import pytest
 
 from galera_swarm.cli.client import members as member_client
 from galera_swarm.cli.client.hosts import Host
+from galera_swarm.cli.operations.consistency import repair
 from galera_swarm.cli.operations.etcd.cluster import Member
 from galera_swarm.cli.operations.galera import overrides, promote
 from providers.ssh import Session, Target, UnreachableError
@@ -41,7 +42,7 @@ def reach(monkeypatch: pytest.MonkeyPatch) -> Any:
                 raise UnreachableError(message)
             yield server
 
-        for module in (member_client, overrides, promote):
+        for module in (member_client, overrides, promote, repair):
             monkeypatch.setattr(module, "connect", connect)
         monkeypatch.setattr(Host, "target", lambda _: MEMBER.target)
 

@@ -1,9 +1,12 @@
 """Fake Galera members: their recovery state, and servers that report it."""
 
 import dataclasses
+import json
+import shlex
 from typing import Any
 
-from galera_swarm.cli.client.members import Member
+from galera_swarm.cli.client.members import Answer, Member, answer_in
+from galera_swarm.cli.client.older_members import reply_in
 from galera_swarm.cli.operations.galera.evidence import Evidence
 from providers.ssh import Completed, Session, Target
 
@@ -58,12 +61,27 @@ class FakeServer(Session):
         return self._answers.pop(0) if len(self._answers) > 1 else self._answers[0]
 
     @property
+    def requests(self) -> list[dict[str, Any]]:
+        """Return what a supervisor would have received."""
+        return [json.loads(shlex.split(text.split("\n")[1])[1]) for text in self.sent]
+
+    @property
     def promotions(self) -> int:
-        return sum("pc.bootstrap=true" in text for text in self.sent)
+        return sum(request["request"] == "promote" for request in self.requests)
 
 
 def completed(text: str, status: int = 0, error: str = "") -> Completed:
     return Completed(exit_status=status, stdout=text, stderr=error)
+
+
+def replied(**content: object) -> Completed:
+    """Return the output of a member that has a supervisor; `completed` is that of an older one."""
+    return completed(f"JSON\n{json.dumps(content)}\n")
+
+
+def answer_of(lines: str) -> Answer:
+    """Return the answer with these notes and facts, which are written as an older member prints them."""
+    return answer_in(reply_in("status", lines))
 
 
 OUTPUTS = {

@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from galera_swarm.cli.client.members import parse_answer
 from galera_swarm.cli.client.stack import DeployedStack
 from galera_swarm.cli.commands.main import main
 from galera_swarm.cli.operations.errors import OperationError
@@ -26,8 +25,10 @@ from tests.unit.cli.operations.fake_galera import (
     UUID,
     WAS,
     FakeServer,
+    answer_of,
     completed,
     member,
+    replied,
 )
 
 #: The members' state, the options, and the promoted member.
@@ -118,7 +119,7 @@ def test_uncertainties_are_warned_about() -> None:
     assert "galera-2 is more advanced" in forced.warnings[0]
 
 
-#: What query_member.sh printed; phase, seqno and reason that follow.
+#: What a member reports; phase, seqno and reason that follow.
 ANSWERS = [
     ("without quorum", RUNS + NOT_PRIMARY, "nonprimary", 12, ""),
     ("its server knows better than its notes", WAS + NOT_PRIMARY, "nonprimary", 12, ""),
@@ -134,7 +135,7 @@ ANSWERS = [
     ("text", "phase", "seqno", "why"), [c[1:] for c in ANSWERS], ids=[c[0] for c in ANSWERS]
 )
 def test_reads(text: str, phase: str, seqno: int | None, why: str) -> None:
-    seen = parse_evidence(MEMBER, parse_answer(text))
+    seen = parse_evidence(MEMBER, answer_of(text))
     assert (seen.phase, seen.seqno) == (phase, seqno)
     assert why in seen.why
     assert bool(why) == bool(seen.why)
@@ -143,7 +144,7 @@ def test_reads(text: str, phase: str, seqno: int | None, why: str) -> None:
 
 @pytest.mark.parametrize("text", [RUNS.replace("galera-1 ", "galera-9 "), ""], ids=["foreign", "empty"])
 def test_an_answer_that_is_not_the_members_cannot_be_read(text: str) -> None:
-    seen = parse_evidence(MEMBER, parse_answer(text))
+    seen = parse_evidence(MEMBER, answer_of(text))
     assert (seen.phase, seen.seqno) == ("unreachable", None)
     assert "cannot be read" in seen.why
 
@@ -165,7 +166,7 @@ def test_shows_asks_promotes_and_shows(reach: Any, capsys: pytest.CaptureFixture
     server = FakeServer(
         completed(LONELY),
         completed(LONELY),
-        completed("promoted"),
+        replied(),
         completed(WAS + "wsrep_cluster_status=Primary"),
     )
     reach(server)
@@ -176,16 +177,17 @@ def test_shows_asks_promotes_and_shows(reach: Any, capsys: pytest.CaptureFixture
     assert "primary" in shown.split("would become")[1]
 
 
-DENIED = completed("", 1, "its server does not answer root: ERROR 1045 (28000): Access denied")
+DENIED = replied(error="its server does not answer root: ERROR 1045 (28000): Access denied")
 
 
 def test_prompts_for_the_password_if_the_containers_is_refused(reach: Any) -> None:
     primary = completed(WAS + "wsrep_cluster_status=Primary")
-    server = FakeServer(completed(LONELY), completed(LONELY), DENIED, completed("promoted"), primary)
+    server = FakeServer(completed(LONELY), completed(LONELY), DENIED, replied(), primary)
     reach(server)
     run(password="it's new")
-    assert "it's" not in server.sent[2]
-    assert server.sent[3].startswith("root_password='it'\"'\"'s new'\n# shellcheck")
+    assert server.requests[2:4] == [
+        {"request": "promote", "root_password": each} for each in ("", "it's new")
+    ]
     assert not any("new" in command for command in server.commands)
 
 

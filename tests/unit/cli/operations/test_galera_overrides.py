@@ -1,7 +1,5 @@
-"""Overrides for parked members: when they are allowed, and that one without effect is withdrawn."""
+"""Overrides for parked members: when they are allowed, and what is sent."""
 
-import subprocess
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -9,7 +7,7 @@ import pytest
 from galera_swarm.cli.client.stack import DeployedStack
 from galera_swarm.cli.commands.main import main
 from galera_swarm.cli.operations.errors import OperationError
-from galera_swarm.cli.operations.galera.evidence import SCRIPTS, Evidence
+from galera_swarm.cli.operations.galera.evidence import Evidence
 from galera_swarm.cli.operations.galera.overrides import Judge, apply_override, bootstrap, discard
 from tests.unit.cli.operations.fake_galera import (
     OTHER,
@@ -21,9 +19,8 @@ from tests.unit.cli.operations.fake_galera import (
     FakeServer,
     completed,
     member,
+    replied,
 )
-from tests.unit.services.galera.shell import FakePeers, Shell
-from tests.unit.services.galera.tables import UUID_A
 
 
 def parked(number: int, seqno: int | None = 10, **more: Any) -> Evidence:
@@ -147,10 +144,15 @@ def run_force_bootstrap(confirm: bool = True) -> None:
 
 def test_shows_confirms_sends_and_shows_again(reach: Any, capsys: pytest.CaptureFixture[str]) -> None:
     primary = completed(WAS + "wsrep_cluster_status=Primary")
-    server = FakeServer(completed(ANSWER), completed(ANSWER), completed("is Primary\n"), primary)
+    server = FakeServer(completed(ANSWER), completed(ANSWER), replied(outcome="is Primary"), primary)
     reach(server)
     run_force_bootstrap()
-    assert server.sent[2].startswith(f"name=consent value={UUID}:77 acts_now=yes\n")
+    assert server.requests[2] == {
+        "request": "override",
+        "name": "consent",
+        "value": f"{UUID}:77",
+        "acts_now": True,
+    }
     shown = capsys.readouterr().out
     assert (
         shown.index("LAST PRIMARY VIEW")
@@ -172,73 +174,15 @@ def test_nothing_is_written(reach: Any, second: str, confirm: bool, words: str) 
     reach(server)
     with pytest.raises(OperationError, match=words):
         run_force_bootstrap(confirm)
-    assert not any(text.startswith("name=") for text in server.sent)
+    assert {request["request"] for request in server.requests} == {"status"}
 
 
 def test_an_override_without_effect_is_an_error(
     reach: Any, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    reach(FakeServer(completed(ANSWER), completed(ANSWER), completed("", 1, "the word was taken back")))
+    reach(FakeServer(completed(ANSWER), completed(ANSWER), replied(error="the word was taken back")))
     monkeypatch.setattr(DeployedStack, "outputs", lambda _: OUTPUTS)
     assert main(["force-bootstrap", "--yes"], enter=False) == 1
     assert "force-bootstrap: galera-1 did not act on it: the word was taken back" in capsys.readouterr().err
     assert main(["force-bootstrap", "--member", "a", "--force", "b"], enter=False) == 1
     assert "name the same member" in capsys.readouterr().err
-
-
-@pytest.fixture
-def waiting(tmp_path: Path) -> Shell:
-    shell = FakePeers(tmp_path).member("galera-1", "10.0.0.1")
-    (shell.run_dir / "phase").write_text("parked\n")
-    return shell
-
-
-def run_override(shell: Shell, name: str, value: str, *, acts_now: str = "yes", then: str = "parked") -> Any:
-    """Run the script; each pause lets ten seconds go by, and the member reaches the phase `then`."""
-    pause = (
-        'pause() { SECONDS=$((SECONDS + 10)); cp "$file" "$run_dir/seen";'
-        f' echo {then} >"$run_dir/phase"; }}\n'
-    )
-    script = (SCRIPTS / "override.sh").read_text().replace("readonly wait_", pause + "readonly wait_")
-    return subprocess.run(
-        ["bash", "-s"],
-        input=f"name={name} value={value} acts_now={acts_now}\n{script}",
-        capture_output=True,
-        text=True,
-        env=shell.environment() | {"member_log": str(shell.run_dir / "log")},
-        timeout=120,
-        check=False,
-    )
-
-
-@pytest.mark.parametrize(
-    ("name", "then", "status"),
-    [
-        ("discard", "joining", 0),
-        ("consent", "primary", 0),
-        ("discard", "parked", 1),
-        ("consent", "parked", 1),
-    ],
-)
-def test_a_member_reads_the_override_and_none_is_left_behind(
-    waiting: Shell, name: str, then: str, status: int
-) -> None:
-    done = run_override(waiting, name, f"{UUID_A}:7", then=then)
-    assert done.returncode == status, done.stderr
-    assert (waiting.run_dir / "seen").read_text() == f"{UUID_A}:7\n"
-    assert f"the operator's override: {name}" in (waiting.run_dir / "log").read_text()
-    assert not (waiting.keep / "operator" / name).exists()
-    assert ("withdrawn" in done.stderr) == bool(status)
-
-
-def test_discard_stays_pending_until_a_member_is_primary(waiting: Shell) -> None:
-    assert run_override(waiting, "discard", UUID_A, acts_now="no").returncode == 0
-    assert waiting.run('read_override discard; printf %s "$result"') == UUID_A
-
-
-def test_a_member_that_is_not_parked_gets_no_override(waiting: Shell) -> None:
-    (waiting.run_dir / "phase").write_text("joining\n")
-    done = run_override(waiting, "discard", UUID_A)
-    assert done.returncode == 1
-    assert "it is joining, and this command works only on a parked" in done.stderr
-    assert not (waiting.keep / "operator").exists()

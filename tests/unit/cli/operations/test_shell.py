@@ -49,6 +49,32 @@ def test_a_statement_is_in_no_argument_list(reach, fake_ssh):
     assert shared in arguments, "one login serves both"
 
 
+DUMP = """-- MySQL dump 10.13
+{}
+CREATE TABLE t (a TEXT) COLLATE {};
+INSERT INTO t VALUES ('utf8mb4_0900_bin');
+"""
+
+
+@pytest.mark.parametrize(
+    ("version", "collation"),
+    [("11.8.6-MariaDB", "utf8mb4_nopad_bin"), (None, "utf8mb4_nopad_bin"), ("8.4.6-6", "utf8mb4_0900_bin")],
+)
+def test_a_mysql_dump_is_adapted_to_the_flavor(reach, fake_ssh, version, collation):
+    reach(FakeServer(completed(SYNCED)))
+    outputs = {**OUTPUTS, "database": {**OUTPUTS["database"], "version": version}}
+    dump = DUMP.format("SET @@SESSION.SQL_LOG_BIN= 0;", "utf8mb4_0900_bin")
+    run_sql(outputs, statement=dump, member="", database="")
+    assert (fake_ssh / "stdin").read_text() == DUMP.format("", collation)
+
+
+def test_another_script_is_not_adapted(reach, fake_ssh):
+    reach(FakeServer(completed(SYNCED)))
+    script = "SET @@SESSION.SQL_LOG_BIN= 0;\nUSE `mysql`;\nDROP TABLE IF EXISTS `user`;\n"
+    run_sql(OUTPUTS, statement=script, member="", database="")
+    assert (fake_ssh / "stdin").read_text() == script
+
+
 @pytest.mark.parametrize(
     ("member", "answer", "problem"),
     [

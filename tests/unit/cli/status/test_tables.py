@@ -11,12 +11,17 @@ from tests.unit.cli.status.fake_stack import SYNCED, asked, ok, outputs, shown
 
 
 @pytest.mark.parametrize(
-    ("lines", "begins"),
+    ("rows", "begins"),
     [
         ([], []),
-        (["engine\t1\tshop.log\tMyISAM"], ["1 table is not InnoDB: shop.log (MyISAM)\n"]),
+        ([("engine", 1, "shop.log", "MyISAM")], ["1 table is not InnoDB: shop.log (MyISAM)\n"]),
         (
-            ["engine\t9\ta.b\tAria", "engine\t9\ta.c\tMEMORY", "key\t2\ta.d\t-", "key\t2\ta.e=f\t-"],
+            [
+                ("engine", 9, "a.b", "Aria"),
+                ("engine", 9, "a.c", "MEMORY"),
+                ("key", 2, "a.d", "-"),
+                ("key", 2, "a.e=f", "-"),
+            ],
             [
                 "9 tables are not InnoDB: a.b (Aria), a.c (MEMORY) and 7 more\n",
                 "2 tables have no primary key: a.d, a.e=f\n",
@@ -24,8 +29,8 @@ from tests.unit.cli.status.fake_stack import SYNCED, asked, ok, outputs, shown
         ),
     ],
 )
-def test_a_number_and_the_first_few(lines: list[str], begins: list[str]) -> None:
-    warnings = list(table_warnings(tables_now(lines)))
+def test_a_number_and_the_first_few(rows: list[Any], begins: list[str]) -> None:
+    warnings = list(table_warnings(tables_now(rows)))
     assert [text[: len(begin)] for text, begin in zip(warnings, begins, strict=True)] == begins
     assert all("docs/how-to/" in text for text in warnings)
 
@@ -40,9 +45,14 @@ def test_they_are_on_the_screen_and_the_cluster_is_whole(servers: dict[str, Any]
 
 def test_a_member_without_such_tables_has_no_warning() -> None:
     assert MemberNow(member="a", server="b").tables == ()
-    assert tables_now(["key\t1\tx.y\t-"]) == (TablesNow(kind="key", count=1, first=("x.y",)),)
+    assert tables_now([("key", 1, "x.y", "-")]) == (TablesNow(kind="key", count=1, first=("x.y",)),)
+
+
+def test_a_tables_name_cannot_control_the_terminal() -> None:
+    (found,) = tables_now([("key", 1, "x.\x1b[2J\ny", "-")])
+    assert found.first[0].isprintable()
 
 
 def test_a_search_that_timed_out_is_reported_once() -> None:
-    (warning,) = table_warnings(tables_now(["late\t0\t-\t-"] * 2))
+    (warning,) = table_warnings(tables_now([("late", 0, "-", "-")] * 2))
     assert "could not be listed" in warning

@@ -1,6 +1,7 @@
 """The agent's SQL client against a fake server: time limits, errors, lost connections and TLS."""
 
 import gc
+import shutil
 import socketserver
 import ssl
 import struct
@@ -14,8 +15,9 @@ from pathlib import Path
 import pytest
 
 from galera_swarm.services.agent_common.login import AGENT_USER
+from galera_swarm.services.backup.backup_agent.config import Config
 from galera_swarm.services.backup.backup_agent.outdated_tls import OutdatedTls
-from galera_swarm.services.backup.backup_agent.sql import Client, SqlError
+from galera_swarm.services.backup.backup_agent.sql import Client, Cluster, SqlError
 from tests.e2e.galera_service.authority import Authority
 
 pytestmark = pytest.mark.filterwarnings("error::pytest.PytestUnraisableExceptionWarning")
@@ -186,3 +188,22 @@ def test_with_a_ca_nobody_else_gets_a_login(
         with pytest.raises(SqlError, match="SSL"):
             call()
     assert server.logins == []
+
+
+@pytest.mark.parametrize(
+    ("authority", "last"), [("", "disable-ssl-verify-server-cert"), ("a CA", "ssl-verify-server-cert")]
+)
+def test_the_programs_login_is_private_and_verifies_if_there_is_a_ca(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, authority: str, last: str
+) -> None:
+    monkeypatch.setattr(shutil, "chown", lambda *_: None)
+    config = Config(
+        member="m", cluster="c", peers="p", member_host="m", secrets_dir=tmp_path, run_dir=tmp_path
+    )
+    (tmp_path / "galera_root_password").write_text('a "b" \\\n')
+    config.secret("authority").write_text(authority)
+    Cluster(config).write_login()
+    for path, end in ((config.login, last), (tmp_path / "root.relayed.cnf", "skip-ssl")):
+        lines = path.read_text().splitlines()
+        assert {f"user={AGENT_USER}", r'password="a \"b\" \\"'} <= set(lines)
+        assert (lines[-1], path.stat().st_mode & 0o777) == (end, 0o600)
