@@ -16,8 +16,6 @@ IN_MEMORY := -o tmp_path_retention_policy=failed
 
 # Finds scripts by their shebang or shellcheck directive, since many have no extension.
 SHELL_FILES = git grep -lIE -e '^\#!/(usr/)?bin/(env )?(ba|da)?sh' -e '^\# shellcheck shell=' -- ':!*.py' ':!*.md' ':!Makefile'
-# These share their variables, so they are checked as one program: once for MariaDB, once for Percona with etcd.
-MEMBER_PARTS := galera_swarm/services/galera/entrypoint galera_swarm/services/galera/*.sh
 # The packages that also run on macOS.
 WORKSTATION := components providers $(addprefix galera_swarm.,cli launcher settings workstation)
 DOCKERFILES = git ls-files -- '*Dockerfile' '*Dockerfile.*'
@@ -271,9 +269,7 @@ lint: venv ## check style, types, import layers, shell scripts and Dockerfiles
 	@$(VENV)/mypy --platform darwin --cache-dir .mypy_cache/darwin $(WORKSTATION:%=-p %)
 	@$(VENV)/mypy --python-version 3.11 --follow-imports skip --cache-dir .mypy_cache/agents -p galera_swarm.services
 	@$(VENV)/lint-imports
-	@$(SHELL_FILES) $(MEMBER_PARTS:%=':!%') | xargs -r $(VENV)/shellcheck galera_swarm/services/galera/bootstrap/stock.sh
-	@$(VENV)/shellcheck --check-sourced galera_swarm/services/galera/entrypoint
-	@$(VENV)/shellcheck --check-sourced --source-path=galera_swarm/services/galera/percona:galera_swarm/services/galera/etcd galera_swarm/services/galera/entrypoint
+	@$(SHELL_FILES) | xargs -r $(VENV)/shellcheck
 	@$(DOCKERFILES) | xargs -r $(VENV)/hadolint
 
 .PHONY: docs

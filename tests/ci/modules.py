@@ -56,10 +56,6 @@ class Module:
         return (self.path, *(_PARENTS.get(path.split("/")[0], "") + path for path in self.covers.split()))
 
 
-def _members(*scripts: str) -> str:
-    return " ".join(f"services/galera/{script}" for script in scripts)
-
-
 def _supervisor(*modules: str) -> str:
     return " ".join(f"services/supervisor/{module}" for module in modules)
 
@@ -114,7 +110,7 @@ _CLIENT_ADDRESS = (
 )
 _DATACENTERS = (
     "components/galera/datacenters.py services/load_balancer/nearby.lua"
-    " services/galera/transfer/donor_choice.sh"
+    " services/supervisor/transfers/donor_choice.py"
     " tests/e2e/wan.py tests/e2e/delay_line.py"
 )
 _VIRTUAL_IP = (
@@ -128,7 +124,9 @@ _PATCH = (
 _WORDPRESS = "components/wordpress/ providers/wordpress/ services/wordpress/"
 _ETCD = "components/etcd.py providers/etcd/"
 _CONSUL = "components/consul/ providers/consul/ services/consul/"
-_HOMOGENEOUS = "components/galera/homogeneous.py providers/galera/seat_provider.py services/galera/etcd/"
+_HOMOGENEOUS = (
+    "components/galera/homogeneous.py providers/galera/seat_provider.py services/supervisor/discovery/"
+)
 _PKI = "providers/pki/ components/certificate_authority.py components/galera/tls.py"
 _HOSTS = (
     "components/host/ components/server components/machine.py components/ordered_servers.py providers/ssh/"
@@ -149,10 +147,13 @@ _SWARM = (
     "components/swarm components/service_spec.py components/network_anchor.py providers/swarm/"
     " providers/topology/ components/stack_topology.py"
 )
-_CONSISTENCY = _members(
-    "supervision/consistency", "server/flavor", "supervision/voted_out", "supervision/write-set"
+_VOTED_OUT = _supervisor("data/inconsistency", "data/kept", "data/write_set")
+_CONSISTENCY = f"{_VOTED_OUT} {_supervisor('flavors/mariadb', 'control/')}"
+_RECOVERY = "services/galera/entrypoint " + _supervisor(
+    "election/", "exchange/", "data/", "lifecycle/", "control/", "state", "volume", "member"
 )
-_RECOVERY = _members("entrypoint", "server/signals", "election/", "peers/exchange", "peers/view")
+_SST = "services/galera/wsrep_sst"
+_TLS = f"{_supervisor('lifecycle/certificates')} {_SST}"
 
 MODULES = (
     # Members as plain containers.
@@ -172,8 +173,8 @@ MODULES = (
         f"{_supervisor('slow_log')} settings/logs.py operations/shell/logs.py",
     ),
     Module("galera_service/aerospike_alerts", 2, 1, "components/aerospike/ services/aerospike/"),
-    Module("galera_service/authority", 4, 0, _members("server/tls", "transfer/wsrep_sst")),
-    Module("galera_service/backup", 9, 1, f"{_AGENT} operations/backup/"),
+    Module("galera_service/authority", 4, 0, _TLS),
+    Module("galera_service/backup", 9, 1, f"{_AGENT} {_supervisor('for_agents')} operations/backup/"),
     Module("galera_service/backup_bucket", 3, 2, _AGENT),
     Module("galera_service/backup_uploads", 3, 32, _AGENT),
     Module("galera_service/backup_continuity", 11, 29, _AGENT),
@@ -194,9 +195,9 @@ MODULES = (
         "galera_service/resync",
         4,
         23,
-        "services/galera/supervision/voted_out.sh operations/consistency/repair.py",
+        f"{_VOTED_OUT} {_supervisor('control/recovery')} operations/consistency/repair.py",
     ),
-    Module("galera_service/votes", 3, 38, _members("supervision/voted_out", "election/state")),
+    Module("galera_service/votes", 3, 38, f"{_VOTED_OUT} {_supervisor('data/recovery', 'data/preparation')}"),
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
     Module(
         "galera_service/repair",
@@ -211,7 +212,7 @@ MODULES = (
         31,
         f"services/load_balancer/serve {_supervisor('drain', 'sessions', 'close_idle')}",
     ),
-    Module("galera_service/sst_options", 1, 33, _members("transfer/wsrep_sst")),
+    Module("galera_service/sst_options", 1, 33, _SST),
     Module("galera_service/sql_client", 1, 3, "operations/shell/"),
     Module(
         "galera_service/engines",
@@ -223,13 +224,13 @@ MODULES = (
         "galera_service/connections",
         3,
         21,
-        f"{_members('server/server', 'transfer/wsrep_sst')} {_supervisor('polling/client', 'sql')}",
+        f"{_SST} {_supervisor('flavors/options', 'polling/client', 'sql')} providers/member_login.py",
     ),
     Module(
         "galera_service/sizing", 1, 19, "settings/sizing.py settings/provider_o components/galera/timeouts"
     ),
     Module("galera_service/datacenters", 3, 22, _DATACENTERS),
-    Module("galera_service/schema_sync", 1, 0, _members("server/schema_sync")),
+    Module("galera_service/schema_sync", 1, 0, _supervisor("data/schema_sync")),
     Module(
         "galera_service/disk_states",
         19,
@@ -241,46 +242,51 @@ MODULES = (
         "galera_service/donor",
         9,
         6,
-        f"{_members('transfer/donor', 'transfer/wsrep_sst', 'supervision/work')}"
-        f" {_supervisor('work', 'transfers/')}",
+        f"{_SST} {_supervisor('work', 'transfers/')}",
     ),
     Module(
         "galera_service/eviction",
         7,
         36,
-        f"{_members('peers/lifeline')} {_supervisor('eviction/', 'provider')}",
+        _supervisor("eviction/", "provider", "exchange/listener"),
     ),
     Module(
         "galera_service/events",
         2,
         11,
-        f"{_supervisor('event', 'register', 'schedule', 'alter_events')} {_members('supervision/tables')}",
+        _supervisor("event", "register", "schedule", "alter_events", "findings"),
     ),
     Module("galera_service/events_mysql", 1, 31, _supervisor("register", "schedule")),
     Module(
         "galera_service/init_scripts",
         2,
         8,
-        f"{_members('bootstrap/birth', 'bootstrap/scripts')} settings/sql_script.py",
+        f"{_supervisor('bootstrap/', 'flavors/setup_server')} services/galera/stock.sh"
+        " services/agent_common/dumps.py settings/sql_script.py",
     ),
     Module(
         "galera_service/lost_names",
         5,
         18,
-        f"{_members('peers/exchange')} {_supervisor('addresses')} services/load_balancer/discovery.lua",
+        f"{_supervisor('exchange/', 'discovery/by_name')} services/load_balancer/discovery.lua",
     ),
-    Module("galera_service/member", 6, 9, f"services/galera/ {_supervisor('watch')}"),
+    Module(
+        "galera_service/member",
+        6,
+        9,
+        f"services/galera/ {_supervisor('__main__', 'wiring/', 'lifecycle/', 'settings', 'programs')}",
+    ),
     Module(
         "galera_service/mixed_versions",
         3,
         7,
-        f"{_members('peers/exchange', 'election/table.sh')} components/galera/script_"
-        " tests/e2e/galera_service/script_versions.py",
+        f"{_supervisor('exchange/', 'election/table', 'data/own_answer')} components/galera/script_"
+        " client/older_members/ tests/e2e/galera_service/script_versions.py",
     ),
     Module("galera_service/dashboards", 2, 10, _MONITORING),
     Module("galera_service/monitoring", 12, 10, f"{_MONITORING} status/alerts.py"),
     Module("galera_service/partial_restore", 5, 23, _PARTIAL),
-    Module("galera_service/percona", 1, 1, _members("percona/")),
+    Module("galera_service/percona", 1, 1, _supervisor("flavors/percona")),
     Module("galera_service/recovery", 7, 11, _RECOVERY),
     Module("galera_service/replication", 8, 19, f"{_REPLICATION} {_supervisor('standby', 'demotion')}"),
     Module("galera_service/replication_mysql", 7, 20, _REPLICATION),
@@ -298,13 +304,13 @@ MODULES = (
         "galera_service/schema_change",
         6,
         17,
-        f"{_members('supervision/ddl')} status/schema_change.py docs/how-to/schema-changes.md",
+        f"{_supervisor('findings')} status/schema_change.py docs/how-to/schema-changes.md",
     ),
     Module(
         "galera_service/stall",
         8,
         31,
-        f"{_members('supervision/backoff')} {_supervisor('stalls/', 'peers', 'kernel', 'counters')}",
+        _supervisor("stalls/", "exchange/peers", "kernel", "counters"),
     ),
     Module("galera_service/deadlocks", 3, 40, _supervisor("stalls/")),
     Module("galera_service/applications", 5, 10, _supervisor("stalls/")),
@@ -314,24 +320,25 @@ MODULES = (
         15,
         f"{_supervisor('memory', 'priority')} components/host/shell/thrashing.sh",
     ),
-    Module("galera_service/resources", 3, 15, f"{_members('supervision/resources')} {_supervisor('tasks')}"),
+    Module("galera_service/resources", 3, 15, _supervisor("lifecycle/resources", "tasks")),
     Module("galera_service/frameworks", 4, 32, "docs/how-to/connect.md tests/e2e/galera_service/frameworks/"),
     Module("galera_service/installers", 5, 40, "tests/e2e/galera_service/applications/"),
-    Module("galera_service/tls", 5, 12, _members("server/tls", "transfer/wsrep_sst")),
+    Module("galera_service/tls", 5, 12, _TLS),
     Module(
         "galera_service/trial",
         1,
         42,
-        f"{_members('server/trial', 'server/server', 'server/flavor')} providers/galera/tri",
+        f"{_supervisor('trial', 'flavors/')} components/galera/trial.py providers/galera/tri"
+        " providers/python_copy.py",
     ),
-    Module("galera_service/upgrade", 2, 42, _members("server/upgrade", "server/flavor")),
+    Module("galera_service/upgrade", 2, 42, _supervisor("lifecycle/upgrade", "flavors/")),
     Module("galera_service/wordpress_installation", 3, 18, "services/wordpress/"),
     Module("galera_service/wordpress_site", 2, 8, f"{_WORDPRESS} components/load_balancer/config.py"),
     Module(
         "galera_service/writer",
         6,
         15,
-        f"services/supervisor/ {_members('supervision/supervisor')} {_BALANCER}",
+        f"services/supervisor/ services/galera/entrypoint {_BALANCER}",
     ),
     Module(
         "galera_service/fail_open",
@@ -351,7 +358,7 @@ MODULES = (
         "galera_service/single_writer",
         5,
         10,
-        f"{_supervisor('role', 'rules', 'server')} {_members('peers/notify')}",
+        f"{_supervisor('role', 'rules', 'server', 'lifecycle/notifications')} services/galera/notify",
     ),
     Module(
         "galera_service/read_only", 3, 36, f"{_supervisor('standby', 'demotion')} providers/galera/sql.py"
@@ -389,7 +396,9 @@ MODULES = (
         alone=True,
     ),
     Module("galera_stack/trouble", 6, 14, f"{_HOSTS} providers/softlayer/ sandbox/"),
-    Module("galera_stack/upgrade", 12, 6, f"{_members('server/upgrade')} providers/galera/upgrade_path.py"),
+    Module(
+        "galera_stack/upgrade", 12, 6, f"{_supervisor('lifecycle/upgrade')} providers/galera/upgrade_path.py"
+    ),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
     Module("existing_servers", 15, 22, _EXISTING),
     Module(

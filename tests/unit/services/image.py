@@ -20,8 +20,6 @@ def system_programs() -> str:
 def _links(path: str) -> str:
     place = Path(tempfile.mkdtemp(prefix="programs-"))
     atexit.register(shutil.rmtree, place, ignore_errors=True)
-    if gawk := shutil.which("gawk", path=path):  # the members' image has it; Debian's default is mawk
-        (place / "awk").symlink_to(gawk)
     for directory in path.split(os.pathsep):
         for program in Path(directory).iterdir() if directory and Path(directory).is_dir() else ():
             link = place / program.name

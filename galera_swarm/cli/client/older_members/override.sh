@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC1091,SC2154 # The sourced scripts are those of an earlier release.
 # `galera-swarm discard` and `force-bootstrap` run this in the container of a parked member (its database server is not
 # started). It writes the override, `discard` or `consent` (to bootstrap), and waits until the member acts on it.
 #

@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC1091,SC2154 # The sourced scripts are those of an earlier release.
 # `galera-swarm promote` runs this in the container of a member without quorum, to make its component Primary.
 #
 # The position is first added to the lineage (the list of the cluster's bootstraps), so that a returning member

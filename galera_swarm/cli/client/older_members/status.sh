@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC1091,SC2154 # The sourced scripts are those of an earlier release.
 # This runs in the container of a member of 0.7.0 or earlier; with_tables is its only input.
 # It prints the "answer" line that the member sends to its peers (own_answer), then NAME=VALUE lines from its
 # state files (`noted` prints such a file). Both are stale while mariadbd hangs, so mariadbd is queried too;
