@@ -8,7 +8,7 @@ docs/how-to/upgrade-steps.md repeats the values, for services that earlier relea
 
 #: A database member gives up after 13 s, or 20 s if the connection is idle. That leaves time for a commit
 #: that first waits for the lost server's eviction.
-#: The keepalive is for Percona's server; MariaDB has options for it (flavor.sh).
+#: The keepalive is for Percona's server; MariaDB has options for it (supervisor/flavors/mariadb.py).
 MEMBER_SYSCTLS = {
     "net.ipv4.tcp_retries2": "5",
     "net.ipv4.tcp_keepalive_time": "10",

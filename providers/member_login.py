@@ -9,8 +9,8 @@ login_options() {
     local password
     IFS= read -r password <"/run/secrets/galera_$2_password"
     password=${password//\\/\\\\} password=${password//\"/\\\"}
-    printf '%s\n' '[mysql]' 'init-command=SET wsrep_sync_wait = 0 /*M! , wsrep_OSU_method = TOI */' '[client]' \
-        "user=$1" "password=\"$password\"" socket=/run/mysqld/mysqld.sock \
+    printf '%s\n' '[mysql]' 'init-command=SET wsrep_sync_wait = 0 /*M! , wsrep_OSU_method = TOI */' \
+        '[client]' "user=$1" "password=\"$password\"" socket=/run/mysqld/mysqld.sock \
         ${GALERA_TLS_CLIENTS:+disable-ssl-verify-server-cert}
 }
 """

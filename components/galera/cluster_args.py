@@ -20,7 +20,7 @@ class ClusterArgs:
     python_image: has the Python for the members' supervisor.
     managers: SSH to the swarm's managers, tried in this order.
     my_cnf: the user's options, already checked against those that the product owns.
-    options: extra environment variables for the members' scripts.
+    options: extra environment variables for the members' supervisor.
     init_scripts: run once, at the initial bootstrap.
     absent: members whose servers are permanently lost. Only the operator can declare that.
     upgrade_past: long-term releases of MariaDB that an upgrade may skip.

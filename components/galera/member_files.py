@@ -132,7 +132,7 @@ def secret_file(
     salt: pulumi.Input[str],
     opts: pulumi.ResourceOptions,
 ) -> SwarmFile:
-    """Return a secret of the members, such as `root_password`, at the path where their supervisor reads it."""
+    """Return a secret of the members, such as `root_password`, at the path where a member reads it."""
     return SwarmFile(
         f"{name}-{role.replace('_', '-')}",
         SwarmFileArgs(path=f"/run/secrets/galera_{role}", content=content, mode=0o400, salt=salt),

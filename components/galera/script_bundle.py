@@ -1,7 +1,7 @@
 """Bundles a service's scripts into one self-extracting script.
 
-Each Docker config is two Pulumi resources, and each resource slows every run. Unbundled, the members' scripts
-would be two fifths of all resources.
+Each Docker config is two Pulumi resources, and each resource slows every run. Unbundled, the members' files
+would be most of all resources.
 """
 
 from collections.abc import Mapping
@@ -65,4 +65,7 @@ def pymysql_texts() -> dict[str, str]:
     spec = find_spec("pymysql")
     library = Path(spec.origin if spec and spec.origin else "").parent
     paths = {path.relative_to(library.parent).as_posix(): path for path in library.rglob("*.py")}
-    return {name: without_comments(name, path.read_text("utf-8").rstrip("\n") + "\n") for name, path in paths.items()}
+    return {
+        name: without_comments(name, path.read_text("utf-8").rstrip("\n") + "\n")
+        for name, path in paths.items()
+    }

@@ -1,7 +1,7 @@
-"""Derives the members' extra `wsrep_provider_options`, and the timeouts of their scripts that must match.
+"""Derives the members' extra `wsrep_provider_options`, and the supervisor's timeouts that must match.
 
-The options extend or override those in services/galera/server/server.sh. A "watchdog" is a member's script
-that reacts to a silent peer or a stall. Durations such as PT3S are in ISO 8601.
+The options extend or override those in services/supervisor/flavors/options.py. A "watchdog" is a task of the
+supervisor that reacts to a silent peer or a stall. Durations such as PT3S are in ISO 8601.
 """
 
 from galera_swarm.settings import provider_options
@@ -18,7 +18,7 @@ _TOLERANT = {
     "pc.wait_prim_timeout": "PT30S",
 }
 #: The default windows, 4 and 2, would allow a member only two messages per round trip. Within a datacenter,
-#: join messages are repeated sooner (server.sh): Galera often drops one, and writes wait for the repetition.
+#: join messages are repeated sooner (options.py): Galera often drops one, and writes wait for the repetition.
 _WAN = {"evs.join_retrans_period": "PT1S", "evs.send_window": "512", "evs.user_send_window": "256"}
 
 #: These are added to the limits of the members' own watchdogs, which must not act before Galera does. With

@@ -18,7 +18,7 @@ from galera_swarm.settings.model import database_names
 from providers.galera import TlsDemand, TlsFiles, TlsFilesArgs
 from providers.galera.tls_files import DEMANDED, VERIFIED_BY, WANTED
 
-#: Where the members expect the files (services/galera/server/tls.sh).
+#: Where the members expect the files (services/supervisor/lifecycle/certificates.py).
 _INSIDE = "/etc/galera-swarm/tls"
 
 
@@ -127,7 +127,7 @@ def demand_tls(infra: Infrastructure, after: Sequence[pulumi.Resource]) -> list[
 def own_accounts_need_tls(infra: Infrastructure) -> bool | None:
     """Return `require_tls` for an account of the stack's own, which may be created after the members start.
 
-    At its start, each member does the same for the accounts that exist (services/galera/server/flavor.sh).
+    At its start, each member does the same for the accounts that exist (services/supervisor/flavors).
     """
     return infra.settings.database.tls.clients != "none" or None
 

@@ -24,7 +24,7 @@ from galera_swarm.settings.model.monitoring import Monitoring as MonitoringSecti
 from providers.galera import DatabaseUser, DatabaseUserArgs
 
 #: The members' extra port, which answers when clients have used up all connections
-#: (services/galera/server/flavor.sh).
+#: (services/supervisor/flavors/mariadb.py).
 _EXTRA_PORT = 3316
 
 

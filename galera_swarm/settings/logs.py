@@ -6,7 +6,7 @@ from galera_swarm.settings.binary_log import option_names
 from galera_swarm.settings.model.database import Database
 
 #: A member links this directory into its state directory, which no SST or backup copies or deletes
-#: (`link_log_directories` in services/galera/server/server.sh).
+#: (`link_into` in services/supervisor/flavors/options.py).
 DIRECTORY: Final = "/var/log/galera-swarm"
 
 #: What `database.myCnf` must leave alone while the key is on.

@@ -13,7 +13,7 @@ from galera_swarm.settings.model import Carrier, StackConfig, carriers, monitori
 
 #: What the system, Docker and the SSH session take of a server.
 SYSTEM_MB: Final = 384
-#: The supervisor, the scripts, and their files in memory.
+#: The supervisor, its entrypoint, and their files in memory.
 SUPERVISION_MB: Final = 40
 #: What our other services usually take. Their limits are far higher, and are seldom reached together.
 _CLUSTER_CHECKS_MB, _EXPORTERS_MB, _PROMETHEUS_MB, _GRAFANA_MB = 48, 24, 128, 256

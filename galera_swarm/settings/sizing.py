@@ -42,7 +42,7 @@ def ordered_hardware(config: StackConfig, server: Server) -> Hardware:
 
 
 def environment(config: StackConfig, measured: Mapping[str, Hardware] | None = None) -> dict[str, str]:
-    """Return the variables for services/galera/server/flavor.sh. `measured` describes existing servers."""
+    """Return the variables for services/supervisor/settings.py. `measured` describes existing servers."""
     database, measured = config.database, measured or {}
     memory = {name: hardware.memory_mb for name, hardware in measured.items()}
     pool, connections = _within_budget(config, memory)

@@ -13,8 +13,8 @@ from pathlib import Path
 
 _UNUSED = ("__pycache__", "test", "site-packages", "ensurepip", "idlelib", "tkinter", "_tkinter*", "config-*")
 _USUAL_MODULES = (
-    "asyncio, concurrent.futures.thread, configparser, ctypes, dataclasses, datetime, decimal, encodings.idna,"
-    " getpass, hashlib, hmac, http.client, json, mmap, pathlib, random, runpy, shutil, ssl"
+    "asyncio, concurrent.futures.thread, configparser, ctypes, dataclasses, datetime, decimal,"
+    " encodings.idna, getpass, hashlib, hmac, http.client, json, mmap, pathlib, random, runpy, shutil, ssl"
 )
 _LAUNCHER = """#!/bin/sh
 home=${{0%/*}}/{name}

@@ -42,7 +42,7 @@ PATIENCE_SECONDS = 60.0
 #: Two attempts at the same bootstrap differ in size by less than this.
 _STEP_KILOBYTES = 64
 
-#: Prints that the bootstrap has finished, or why the member refused it (services/galera/bootstrap/birth.sh).
+#: Prints that the bootstrap has finished, or why the member refused it (services/supervisor/bootstrap).
 _BOOTSTRAP_RESULT = r"""
 k={at}/.galera-swarm
 [ ! -r "$k/born" ] || echo "born=$(head -n 1 "$k/born")"

@@ -1,6 +1,6 @@
 """Reads a member's own log lines ("galera-swarm: …"), for progress and error messages.
 
-The member's scripts log their decisions with that prefix, such as to join, to bootstrap or to wait.
+The member's supervisor logs its decisions with that prefix, such as to join, to bootstrap or to wait.
 """
 
 from providers.containers import find_container

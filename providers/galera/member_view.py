@@ -118,7 +118,7 @@ def resume_roll(manager: Session, service: str, cluster: str, members: int) -> b
 
 
 def own_tables(server: Session, container: str) -> str:
-    """Return whether the member's system tables match its server version (services/galera/server/upgrade.sh).
+    """Return whether the member's system tables match its server version (supervisor/lifecycle/upgrade.py).
 
     Returns "fit", "behind" during their upgrade, or "failed" with the number of attempts and the reason.
     Empty if the member does not report it. Raises CommandFailedError if the container does not answer.

@@ -32,7 +32,7 @@ class RootAccountArgs:
 
 
 class RootAccountProvider(StatelessProvider):
-    """Rotates the root password. The members' scripts set the first one, at the initial bootstrap.
+    """Rotates the root password. A member sets the first one, at the initial bootstrap.
 
     A new password is set by logging in with the old one, before the members receive it as their secret.
     """
@@ -73,7 +73,7 @@ class RootAccountProvider(StatelessProvider):
 def _grant_session_kill(connection: SqlConnection) -> None:
     """Let the account `mysql` kill sessions, which members with the old password need during a rotation.
 
-    The initial bootstrap grants these privileges (services/galera/server/flavor.sh); older releases did not.
+    The initial bootstrap grants these privileges (services/supervisor/flavors); older releases did not.
     """
     if is_mariadb(connection):
         rows(connection, "CREATE USER IF NOT EXISTS mysql@localhost IDENTIFIED VIA unix_socket")

@@ -26,7 +26,7 @@ SQL_SECONDS = 60
 _SCRIPT_SECONDS = 24 * 3600
 #: How long to wait for a member's server before trying the next one.
 MEMBER_PATIENCE_SECONDS = 8.0
-#: The root password inside a member's container, where services/galera reads it.
+#: The root password inside a member's container, where the supervisor reads it.
 ROOTS_FILE = "/run/secrets/galera_root_password"
 #: Relays stdin and stdout to the socket of the member that publishes a port.
 _RELAY = (

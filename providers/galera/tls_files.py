@@ -1,7 +1,7 @@
 """Writes the members' certificates, keys and TLS policy for clients into a volume on their server.
 
 A Docker secret cannot be changed in place, so each renewal would restart every member. Members reload these
-files while they run (services/galera/server/tls.sh).
+files while they run (services/supervisor/lifecycle/certificates.py).
 """
 
 import shlex

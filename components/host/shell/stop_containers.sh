@@ -6,7 +6,7 @@
 # which undoes that. Without systemd it gets no argument.
 #
 # A database member gets member_seconds to stop, and any other container gets `seconds`. `filter` limits those
-# to swarm tasks on a server that has the owner's containers too. A member's scripts record their progress in
+# to swarm tasks on a server that has the owner's containers too. A member's supervisor records its progress in
 # the file `worked`. `swarm` runs a docker command with a timeout. managers_rule inserts or deletes the rules
 # that drop the swarm managers' traffic. systemd sets MAINPID while the daemon runs.
 

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Kills a Galera member's database server that thrashes. Without memory, the kernel keeps evicting and
-# rereading the server's program instead of killing it, and the member's own scripts starve with it. The
+# rereading the server's program instead of killing it, and the member's supervisor starves with it. The
 # member then restarts and rejoins by IST. This file is part of a root service on each machine
 # (priority_program.sh), outside the containers, which runs watch_for_thrashing in the background.
 #
@@ -8,7 +8,7 @@
 # poll and moves fewer than least_work bytes in all, yet has least_faults major page faults (stat[11]).
 # A server that only lacks CPU, or waits for a lock or a slow disk, has no such faults.
 #
-# The member's scripts keep these files in their container, which are read through /proc/PID/member_notes:
+# The supervisor keeps these files in its container, which are read through /proc/PID/member_notes:
 #   was_primary   exists once the server has joined; until then (crash recovery, SST) it is never killed
 #   serves        the last health poll, as TIME HEALTH REASON; read into `polled` and `answer`
 #   memory_short  empty while the member's guard finds memory to spare; earlier releases may lack it

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Functions for accounts.py. They run in a member's container, of any release, after LOGIN_OPTIONS
-# (providers.member_login.py).
+# (providers/member_login.py).
 declare client
 run_dir=/dev/shm/galera-swarm
 login=$(mktemp "$run_dir/login.XXXXXXXX") && chown mysql: "$login" || exit 1

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from galera_swarm.cli.client.server_findings import Server
 from galera_swarm.cli.client.server_survey import Filesystem, Survey
 
-#: Members count a disk with less free space as full (room_left in services/galera/member.sh).
+#: Members count a disk with less free space as full (room_left in services/supervisor/volume.py).
 FULL_BELOW_KIB = 65536
 #: Free shares below which a warning is given. The alerts have the same limits.
 LOW_DISK, LOW_MEMORY = 0.1, 0.05

@@ -5,7 +5,7 @@ from typing import TypeVar
 
 #: It has root's password and privileges, outlasts the removal of remote root, and ignores `read_only`.
 AGENT_USER = "galera_swarm_agent"
-#: This port answers even when clients have used up their connections (services/galera/server/flavor.sh).
+#: This port answers even when clients have used up their connections (supervisor/flavors/mariadb.py).
 EXTRA_PORT = 3316
 #: In data that was read-only under 0.5.0 or earlier, this role marks the privileged accounts.
 WRITER_ROLE = "galera_swarm_writer"

@@ -210,7 +210,7 @@ def _charset_mismatch(value: str, created: CreatedDatabase, database: Database) 
 
 
 def _in_cluster(collation: str, database: Database) -> str:
-    """Return a collation's name in the cluster (`adapt_dump` in services/galera/server/flavor.sh)."""
+    """Return a collation's name in the cluster (services/agent_common/dumps.py)."""
     if database.flavor != "mariadb":
         return collation
     version = images.version(database.effective_image, database.of_flavor.repository)

@@ -46,7 +46,7 @@ def leaving_members(context: Context) -> Iterator[Problem]:
 
 
 def id_steps(context: Context) -> Iterator[Problem]:
-    """Warn of an option that the members override (services/galera/server/server.sh)."""
+    """Warn of an option that the members override (services/supervisor/flavors/options.py)."""
     config, name = context.config, "wsrep_auto_increment_control"
     for option in my_cnf.read(config.database.my_cnf) if config.is_single_writer else ():
         is_off = (option.value or "").strip("'\"").lower() in ("off", "0", "false")

@@ -17,7 +17,7 @@ from galera_swarm.cli.operations.galera.verdict import objections, require_no_pr
 from galera_swarm.services.supervisor.election.winner import SCHEMA_CHANGE_RANKS
 from providers.ssh import connect
 
-#: The timeout for the member to act on an override; its script gives up earlier.
+#: The timeout for the member to act on an override; it gives up earlier.
 OVERRIDE_SECONDS = 930
 _SSH_SECONDS = 20.0
 #: Phases without a server. A failed member retries its crash recovery.

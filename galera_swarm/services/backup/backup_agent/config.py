@@ -52,7 +52,7 @@ class Config:
 
     @property
     def keep_dir(self) -> Path:
-        """Return the member's state files in its volume (services/galera/member.sh)."""
+        """Return the member's state files in its volume (services/supervisor/volume.py)."""
         return self.data_dir / ".galera-swarm"
 
     @property

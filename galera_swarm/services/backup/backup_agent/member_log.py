@@ -49,7 +49,7 @@ class Checks:
 
 
 def log_directory(agent: Agent) -> Path:
-    """Return the binary log's directory in the volume (see link_log_directories in the members' scripts)."""
+    """Return the binary log's directory in the volume (see link_into in supervisor/flavors/options.py)."""
     directory = Path(agent.cluster.own.value("SELECT @@log_bin_basename")).parent
     if directory.is_relative_to(agent.config.data_dir):
         return directory
@@ -135,8 +135,8 @@ class MemberLog:
         return self._created(self.names[0]) - 1
 
     def _hidden_after(self, number: int) -> Skip | None:
-        """Return the unlogged writes whose numbers a bootstrap has used again (record_last_gtid in
-        services/galera/election/state.sh).
+        """Return the unlogged writes whose numbers a bootstrap has used again (_record_last_gtid in
+        services/supervisor/data/preparation.py).
         """
         noted = text_of(self._agent.config.data_dir / "galera-swarm-bootstraps")
         for at, last in re.findall(rf"(\d+) {self._line.domain}-\d+-(\d+)", noted):

@@ -32,7 +32,7 @@ from .sql import SqlError
 from .system import as_member, locked, log_line, note, now, output_of, remove, remove_if_empty, text_of
 
 #: Restored data restarts the cluster's history at seqno 0. So the data of a member that was away has
-#: diverged, and that member parks (services/galera/election/lineage.sh).
+#: diverged, and that member parks (services/supervisor/election/lineage.py).
 _SEQNO = 0
 #: How long the old data is kept, in case the operator notices later that the target was wrong.
 _ASIDE_SECONDS = 86400

@@ -3,7 +3,7 @@
 A restored cluster starts a new timeline. So does a cluster that was bootstrapped from before something in the
 repository, as when all members crash and lose the newest data: a replay would otherwise mix the lost
 transactions with later ones. To detect that, each snapshot is tagged with Galera's seqno and the last point
-of the lineage (services/galera/election/lineage.sh).
+of the lineage (services/supervisor/election/lineage.py).
 
 After a crash, members may also give one transaction different GTIDs (peers.py). They are then aligned in a
 new timeline, which costs a backup. Where that fails, each member's snapshots have their own timeline.
