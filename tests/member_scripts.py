@@ -19,7 +19,9 @@ def program_dir(released: Path | None = None) -> Path:
     """
     if released:  # Two of its folders have scripts that replace others of the same name.
         paths = (path for path in released.rglob("*") if path.parent.name not in ("etcd", "percona"))
-        scripts = {path.name: (path.stat().st_mode, path.read_bytes()) for path in sorted(paths) if path.is_file()}
+        scripts = {
+            path.name: (path.stat().st_mode, path.read_bytes()) for path in sorted(paths) if path.is_file()
+        }
     else:
         texts = script_texts() | supervisor_texts() | pymysql_texts()
         scripts = {name: (0o755, text.encode()) for name, text in sorted(texts.items())}

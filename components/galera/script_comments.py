@@ -1,8 +1,8 @@
 """Removes comments from the scripts that members run, so that editing a comment restarts no member.
 
 Only the script's own comments go. Quoted text and here-documents are data and stay byte for byte, including
-any awk or SQL comments in them. The tests compare what bash, perl and Python parse before and after, for
-every script that is shipped.
+any SQL comments in them. The tests compare what bash and Python parse before and after, for every script
+that is shipped.
 """
 
 import ast
@@ -29,8 +29,6 @@ def without_comments(name: str, text: str) -> str:
     shebang = text[: text.find("\n") + 1] if text.startswith("#!") else ""
     body = text.removeprefix(shebang)
     try:
-        if re.search(r"\bperl\b", shebang):
-            return shebang + _perl(body)
         if name.endswith(".py"):
             return _python(text)
         if name.endswith(".sql"):
@@ -41,27 +39,6 @@ def without_comments(name: str, text: str) -> str:
         message = f"cannot remove the comments of {name}: {exc}"
         raise ScriptError(message) from None
     return text
-
-
-#: Code up to a comment. A "#" starts one only after a space and outside quotes, unlike "$#list" or "s#a#b#".
-_PERL_LINE = re.compile(r"""((?:'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\\.|(?<=\S)#|[^'"#\\])*)(#.*)?""")
-#: Here-documents, POD, data sections and quote operators, in all of which a "#" can be text.
-_PERL_TEXT = re.compile(r"""<<~?["'A-Za-z_]|^=[a-z]|^__(END|DATA)__|(?<![$@%\w])q[qrx]?\s*[^\w\s,;=)]""")
-
-
-def _perl(text: str) -> str:
-    lines = []
-    for line in text.splitlines():
-        found = _PERL_LINE.fullmatch(line)
-        if not found or _PERL_TEXT.search(found[1]):
-            message = f"quoted text must use plain quotes and end on its own line: {line.strip()}"
-            raise ScriptError(message)
-        code = found[1].rstrip()
-        if code and found[2] and not code.endswith((";", "{", "}")):
-            message = f"a comment must follow a complete statement; write \\# in a pattern: {line.strip()}"
-            raise ScriptError(message)
-        lines += [f"{code}\n"] if code else []
-    return "".join(lines)
 
 
 @functools.cache

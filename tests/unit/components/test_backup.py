@@ -261,17 +261,22 @@ def test_the_agents_bundle_holds_a_package_that_runs_on_the_standard_library(
     )
 
 
-def test_both_bundles_begin_where_they_have_to(on: FakeEngine, tmp_path: Path) -> None:
-    """The agent lays the members' scripts down without the line that would become a member."""
+def test_both_bundles_begin_where_they_have_to(on: FakeEngine) -> None:
+    """The agent unpacks the members' bundle without its last line, which would start a member."""
     bundles = {
         name: base64.b64decode(on[CONFIG, name].plain["data"]).decode()
         for name in ("galera-scripts", "backup-scripts")
     }
     for name, start in (("galera-scripts", "entrypoint"), ("backup-scripts", "agent")):
         assert bundles[name].splitlines()[-1].split("/")[-1] == f'{start} "$@"'
-    laid = bundles["galera-scripts"].replace("/opt/galera-swarm", str(tmp_path))
-    subprocess.run(["bash", "-c", "sed '$d' | bash"], input=laid, text=True, check=True, timeout=30)
-    assert (tmp_path / "flavor.sh").exists()
+
+
+def test_the_agent_gets_both_bundles_of_the_members(on: FakeEngine) -> None:
+    services = [service.plain["taskSpec"]["containerSpec"] for service in on.of_type(SERVICE)]
+    files = [{file["fileName"] for file in service.get("configs", ())} for service in services]
+    of_agents = [paths for paths in files if "/opt/galera-swarm-backup.sh" in paths]
+    assert of_agents
+    assert all({"/opt/galera-swarm.sh", "/opt/galera-swarm-library.sh"} <= paths for paths in of_agents)
 
 
 def test_only_in_a_new_stack_the_tools_and_repository_do_not_wait_for_the_members(stacks: Stacks) -> None:

@@ -1,4 +1,4 @@
-"""A container has the members' scripts in one directory, whichever folder of the source they come from."""
+"""The bundles of the members and of the trial: each fits into Docker, and has everything that it needs."""
 
 import subprocess
 import sys
@@ -6,28 +6,77 @@ from pathlib import Path
 
 import pytest
 
-from components.galera.member_files import INSIDE, script_texts, supervisor_texts
-from components.galera.script_bundle import bundle
-from tests.member_scripts import OVERLAYS, SOURCE, program_dir
+from components.galera import member_files
+from components.galera.member_files import INSIDE, TRIAL, member_bundles
+from components.galera.trial import trial_scripts
+from tests.member_scripts import program_dir
+from tests.unit.components.redeploy import again
+from tests.unit.components.stacks import CONFIG, Stacks, touched
+
+PACKAGE = "galera_swarm.services.supervisor"
 
 
-def test_every_script_is_shipped_under_a_name_of_its_own() -> None:
-    names = [path.name for path in SOURCE.rglob("*") if path.is_file() and path.parent.name not in OVERLAYS]
-    assert sorted(script_texts("mariadb")) == sorted(names)
+def unpack(text: str, into: Path) -> Path:
+    """Run a bundle up to the line that would start its program, as the backup agent does."""
+    script = text.replace(INSIDE, str(into))
+    subprocess.run(["bash", "-c", "sed '$d' | bash"], input=script, text=True, check=True, timeout=60)
+    return into
 
 
-def test_the_tests_run_the_scripts_that_are_shipped() -> None:
-    packages = {name.partition("/")[0] for name in supervisor_texts()}
-    assert {path.name for path in program_dir().iterdir()} == {*script_texts("mariadb"), *packages, *OVERLAYS}
-
-
-def test_the_supervisor_needs_only_the_files_that_are_shipped(tmp_path: Path) -> None:
+def run_python(code: str, directory: Path) -> None:
     """As in a container, no installed package can be imported."""
-    command = [sys.executable, "-S", "-B", "-P", "-c", "import galera_swarm.services.supervisor.__main__"]
-    subprocess.run(command, cwd=tmp_path, env={"PYTHONPATH": str(program_dir())}, check=True, timeout=60)
+    command = [sys.executable, "-S", "-B", "-P", "-c", code]
+    subprocess.run(command, cwd=directory, env={"PYTHONPATH": str(directory)}, check=True, timeout=60)
 
 
-@pytest.mark.parametrize("flavor", ["mariadb", "percona-xtradb-cluster"])
-def test_the_largest_bundle_fits_into_a_docker_config(flavor) -> None:
-    texts = script_texts(flavor, ["etcd"]) | supervisor_texts()
-    assert len(bundle(texts, into=INSIDE, start="entrypoint").encode()) < 500 << 10
+def files_in(directory: Path) -> set[str]:
+    paths = (path for path in directory.rglob("*") if path.is_file() and path.suffix != ".pyc")
+    return {path.relative_to(directory).as_posix() for path in paths}
+
+
+@pytest.fixture(scope="module")
+def inside(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return what a member finds in INSIDE."""
+    into, bundles = tmp_path_factory.mktemp("member") / "inside", member_bundles()
+    library = bundles["library"]
+    Path(library.path.replace(INSIDE, str(into))).write_text(str(library.content).replace(INSIDE, str(into)))
+    return unpack(str(bundles["scripts"].content), into)
+
+
+@pytest.mark.parametrize("name", member_bundles())
+def test_a_bundle_fits_into_a_docker_config(name: str) -> None:
+    assert len(str(member_bundles()[name].content).encode()) < 500 << 10
+
+
+def test_the_tests_run_the_files_that_members_get_and_the_trial(inside: Path) -> None:
+    assert files_in(inside) == files_in(program_dir()) - {TRIAL}
+
+
+@pytest.mark.parametrize("module", ["__main__", "for_agents"])
+def test_a_program_needs_only_the_files_that_members_get(inside: Path, module: str) -> None:
+    run_python(f"import {PACKAGE}.{module}", inside)
+
+
+def test_the_trial_imports_all_modules_of_its_bundle_and_no_other(tmp_path: Path) -> None:
+    """An unused module would repeat the trial whenever it changes."""
+    paths = {name for name in files_in(unpack(trial_scripts(), tmp_path)) if name.endswith(".py")}
+    modules = {name.removesuffix(".py").removesuffix("/__init__").replace("/", ".") for name in paths}
+    run_python(
+        f"import sys, {PACKAGE}.trial; assert not (unused := {modules} - {{*sys.modules}}), unused", tmp_path
+    )
+    assert {name for name in files_in(program_dir()) if "/flavors/" in name} <= files_in(tmp_path)
+
+
+@pytest.mark.parametrize(
+    "changes", [{"backup.enabled": True}, {"database.mode": "homogeneous", "etcd.enabled": True}]
+)
+def test_a_stack_without_the_library_gains_it_and_loses_nothing(
+    stacks: Stacks, monkeypatch: pytest.MonkeyPatch, changes: dict[str, object]
+) -> None:
+    with monkeypatch.context() as patch:
+        patch.setattr(member_files, "member_bundles", lambda: {"scripts": member_bundles()["scripts"]})
+        before = again(stacks, None, changes)
+    done = touched(again(stacks, before, changes))
+    assert {what: how for what, how in done.items() if how != "update"} == {
+        f"{CONFIG} galera-library": "create"
+    }

@@ -1,12 +1,15 @@
-"""Percona XtraDB Cluster: the same services, with the flavor's own image, scripts and user."""
+"""Percona XtraDB Cluster: the same services, with the flavor's own image, variable and user."""
 
-import base64
 from typing import Any
 
+from galera_swarm.services.supervisor.flavors.base import Flavor
+from galera_swarm.services.supervisor.flavors.choice import flavor_of
+from galera_swarm.services.supervisor.flavors.mariadb import MariaDb
+from galera_swarm.services.supervisor.flavors.percona import Percona
+from galera_swarm.services.supervisor.settings import Paths, read_settings
 from tests.unit.components.fake_engine import FakeEngine
-from tests.unit.components.stacks import CONFIG, DATABASE, SERVICE, Stacks
+from tests.unit.components.stacks import CONFIG, DATABASE, SERVICE, TRIED, Stacks
 
-END = "### end of %s"
 PERCONA: dict[str, Any] = {"database.flavor": "percona-xtradb-cluster"}
 
 
@@ -15,11 +18,8 @@ def container(engine: FakeEngine, service: str) -> dict[str, Any]:
     return found
 
 
-def scripts(engine: FakeEngine) -> dict[str, list[str]]:
-    """Return the lines of each script that the members are given."""
-    text = base64.b64decode(engine[CONFIG, "galera-scripts"].plain["data"]).decode()
-    parts = [part.split("\n") for part in text.split("\ncat >/opt/galera-swarm/")[1:]]
-    return {lines[0].split(" ")[0]: lines[1 : lines.index(END % lines[0].split(" ")[0])] for lines in parts}
+def flavor_in(environment: dict[str, str]) -> Flavor:
+    return flavor_of(read_settings(environment), Paths())
 
 
 def test_its_image_starts_our_entrypoint_as_root(stacks: Stacks) -> None:
@@ -32,13 +32,13 @@ def test_its_image_starts_our_entrypoint_as_root(stacks: Stacks) -> None:
         assert found["commands"] == ["/opt/galera-swarm.sh"]
 
 
-def test_its_own_scripts_lie_in_the_place_of_mariadbs(stacks: Stacks) -> None:
-    ours, mariadbs = scripts(stacks.deployed(PERCONA)), scripts(stacks.deployed())
-    assert any("xtrabackup-v2" in line for line in ours.pop("flavor.sh"))
-    assert any("wsrep_sst_auth" in line for line in mariadbs.pop("flavor.sh"))
-    assert ours.pop("upgrade.sh") != mariadbs.pop("upgrade.sh")
-    assert ours == mariadbs
-    assert {"entrypoint", "health", "decide.sh"} <= ours.keys()
+def test_both_flavors_get_one_program_and_a_variable_selects_percona(stacks: Stacks) -> None:
+    ours, mariadbs = stacks.deployed(PERCONA), stacks.deployed()
+    for name in ("galera-scripts", "galera-library"):
+        assert ours[CONFIG, name].plain["data"] == mariadbs[CONFIG, name].plain["data"]
+    assert isinstance(flavor_in(container(ours, "galera-1")["env"]), Percona)
+    assert isinstance(flavor_in(ours[TRIED, "galera-configuration"].plain["settings"]), Percona)
+    assert isinstance(flavor_in(container(mariadbs, "galera-1")["env"]), MariaDb)
 
 
 def test_mariadbs_spec_says_nothing_of_a_user(stacks: Stacks) -> None:
@@ -52,9 +52,9 @@ def test_a_database_gets_the_flavors_collation(stacks: Stacks) -> None:
     assert stacks.deployed(changes)[DATABASE, "sql-shop"].plain["collation"] == "utf8mb4_general_ci"
 
 
-def test_members_that_find_each_other_through_etcd_have_both_scripts(stacks: Stacks) -> None:
+def test_members_that_find_each_other_through_etcd_have_both_variables(stacks: Stacks) -> None:
     engine = stacks.deployed({**PERCONA, "database.mode": "homogeneous", "etcd.enabled": True})
-    assert container(engine, "galera")["user"] == "0"
-    given = scripts(engine)
-    assert any("xtrabackup-v2" in line for line in given["flavor.sh"])
-    assert any("etcd" in line for line in given["discovery.sh"])
+    found = container(engine, "galera")
+    assert found["user"] == "0"
+    assert found["env"]["GALERA_FLAVOR"] == "percona-xtradb-cluster"
+    assert found["env"]["GALERA_ETCD"]

@@ -2,22 +2,20 @@
 
 import ast
 import re
-import shutil
 import subprocess
 from pathlib import Path
 
+import pymysql
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from components.galera import member_files
+from components.galera.member_files import script_texts, supervisor_texts
 from components.galera.script_bundle import pymysql_texts
 from components.galera.script_comments import ScriptError, without_comments
 
 SERVICES = Path(__file__).parents[4] / "galera_swarm" / "services"
-SHIPPED = sorted(
-    path for path in (SERVICES / "galera").rglob("*") if path.is_file() and path.suffix != ".sql"
-)
+SHIPPED = sorted(filter(Path.is_file, (SERVICES / "galera").iterdir()))
 #: Code in which a "#", a quote or a blank line is no comment, or could make a reader lose its place.
 CODE = [
     "echo a#b $# ${#x} ${x#*/} ${x##* } $((16#ff)) \\#",
@@ -40,12 +38,9 @@ COMMENTS = st.text("ab '\"`$(){}<#\\", max_size=8).map(lambda text: f"#{text}")
 
 
 def parsed(text: str) -> str:
-    """Return the program as its own interpreter understands it."""
-    if text.startswith("#!/usr/bin/perl"):
-        command = ["perl", "-MO=Deparse"]
-    else:
-        command, text = ["bash"], f"whole() {{\n{text}\n}}\ndeclare -f whole"
-    return subprocess.run(command, input=text, capture_output=True, text=True, check=True).stdout
+    """Return the program as bash understands it."""
+    text = f"whole() {{\n{text}\n}}\ndeclare -f whole"
+    return subprocess.run(["bash"], input=text, capture_output=True, text=True, check=True).stdout
 
 
 def parsed_python(text: str) -> str:
@@ -62,11 +57,10 @@ def parsed_python(text: str) -> str:
 
 
 def test_shipped_python_keeps_its_meaning() -> None:
-    library = pymysql_texts()
-    for name, shipped in member_files.supervisor_texts().items():
-        if name.endswith(".py"):
-            source = library.get(name) or (SERVICES.parents[1] / name).read_text()
-            assert parsed_python(shipped) == parsed_python(source), name
+    installed = Path(pymysql.__file__).parents[1]
+    for root, texts in ((SERVICES.parents[1], supervisor_texts()), (installed, pymysql_texts())):
+        for name in (name for name in texts if name.endswith(".py")):
+            assert parsed_python(texts[name]) == parsed_python((root / name).read_text()), name
 
 
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda path: str(path.relative_to(SERVICES)))
@@ -107,11 +101,6 @@ def test_a_comment_inside_a_command_goes_without_changing_it(text: str) -> None:
     assert "it's" not in stripped
 
 
-def test_perl_keeps_what_only_looks_like_a_comment() -> None:
-    code = "#!/usr/bin/perl\nprint $#ARGV, ' # a', \" # b\";"
-    assert without_comments("a", f"{code}    # it's\n\n  # more\n") == f"{code}\n"
-
-
 @pytest.mark.parametrize(
     ("name", "text", "stripped"),
     [
@@ -137,10 +126,6 @@ def test_python_and_sql_keep_what_only_looks_like_a_comment(name: str, text: str
         "echo $(a\n",
         "echo a;# it's\necho 'b # c'\n",
         "echo a\\ # b\n",
-        "#!/usr/bin/perl\nprint <<END;\n# text\nEND\n",
-        "#!/usr/bin/perl\nprint 'a\n# text\n';\n",
-        "#!/usr/bin/perl\nprint q{a; # text};\n",
-        "#!/usr/bin/perl\nprint if /a # b/;\n",
     ],
 )
 def test_what_could_be_misread_is_refused(text: str) -> None:
@@ -153,24 +138,17 @@ def test_other_languages_are_left_alone(name: str, text: str) -> None:
     assert without_comments(name, text) == text
 
 
-def test_editing_a_comment_changes_nothing_that_members_get(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    before = member_files.script_texts("mariadb")
-    shutil.copytree(SERVICES / "galera", tmp_path, dirs_exist_ok=True)
-    for path in tmp_path.rglob("*"):
-        if path.is_file():
-            edited = re.sub(r"^( *# .*)", r"\1 isn't\n# the same", path.read_text(), flags=re.M)
-            assert edited != path.read_text() or path.suffix == ".sql"
-            path.write_text(edited)
-    monkeypatch.setattr(member_files, "_SCRIPTS", tmp_path)
-    assert member_files.script_texts("mariadb") == before
+@pytest.mark.parametrize("path", SHIPPED, ids=lambda path: path.name)
+def test_editing_a_comment_changes_nothing_that_members_get(path: Path) -> None:
+    edited = re.sub(r"^( *# .*)", r"\1 isn't\n# the same", path.read_text(), flags=re.M)
+    assert edited != path.read_text()
+    assert without_comments(path.name, edited) == script_texts()[path.name]
 
 
 def test_editing_the_supervisors_comments_and_docstrings_changes_nothing_that_members_get() -> None:
-    for path in (*SERVICES.glob("supervisor/*.py"), *SERVICES.glob("supervisor/*.sql")):
-        text = path.read_text()
+    for name, shipped in supervisor_texts().items():
+        text = (SERVICES.parents[1] / name).read_text()
         edited = re.sub(r"^( *(?:#:?|--) )(.*)", r"\1\2 isn't\n\1the same", text, flags=re.M)
         edited = re.sub(r'^( *""")(?=\w)', r"\1Edited.\n\n", edited, flags=re.M)
-        assert edited != text
-        assert without_comments(path.name, edited) == without_comments(path.name, text), path.name
+        assert edited != text, name
+        assert without_comments(name, edited) == shipped, name

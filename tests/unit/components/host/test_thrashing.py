@@ -18,7 +18,7 @@ class FakeServer:
     samples: int = 12
     faults: int = 10
     poll: str = SILENT
-    """The result of each poll; empty if the member's scripts no longer run."""
+    """The result of each poll; empty if the member's supervisor no longer runs."""
     has_joined: bool = True
     written: int = 1
     streamed: int = 0
