@@ -124,15 +124,17 @@ def test_a_validation_ends_with_its_caller() -> None:
     here = Here()
     asked = threading.Thread(target=_asked_in_vain, args=(here,))
     asked.start()
-    eventually("a trial", lambda: bool(trials()))
-    mounts = "{{range .Mounts}}{{.Name}}{{end}}"
-    volume = docker("inspect", "--format", mounts, trials())
-    assert volume in docker("volume", "ls", "-q")
+    eventually("a trial beside its Python", lambda: len(trials().split()) == 2)
+    volumes = set(
+        docker("inspect", "--format", "{{range .Mounts}}{{.Name}} {{end}}", *trials().split()).split()
+    )
+    assert len(volumes & set(docker("volume", "ls", "-q").split())) == 2
     assert here.running
-    here.running.kill()
+    assert here.running.stdin
+    here.running.stdin.close()  # as at the end of an SSH session
     asked.join()
     eventually("no trial", lambda: not trials(), seconds=60)
-    assert volume not in docker("volume", "ls", "-q")
+    assert volumes.isdisjoint(docker("volume", "ls", "-q").split())
 
 
 def _asked_in_vain(here: Here) -> None:
