@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, fields
 from pathlib import Path
+from signal import SIGKILL
 from typing import Any
 
 from galera_swarm.services.supervisor.member import (
@@ -124,7 +125,7 @@ class State(OfRun):
     permit: str = ""
     #: The peers' answers on which the server was started.
     first_answers: Sequence[Answer] = ()
-    #: Each run of the server has its own, which is set when it has exited.
+    #: Each run of the server has its own, which is set when it has exited or was killed.
     has_exited: threading.Event = field(default_factory=_without_server)
     #: The configured event_scheduler, and whether it has yet to be considered.
     scheduler: str = "OFF"
@@ -231,9 +232,12 @@ class State(OfRun):
         return f"{self.epoch}/{pid}" if pid else ""
 
     def signal_server(self, signal: int) -> None:
+        has_exited = self.has_exited
         if pid := self.server_pid:
             with suppress(ProcessLookupError):
                 self.kill(pid, signal)
+            if signal == SIGKILL:  # It never acts again, even if a hung disk keeps it from exiting.
+                has_exited.set()
 
     def step_down(self) -> None:
         """Announce a stop on purpose, and turn clients away at once."""

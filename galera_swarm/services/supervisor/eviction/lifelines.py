@@ -12,7 +12,7 @@ from collections.abc import Callable
 
 from galera_swarm.services.supervisor.eviction.rules import Knock, is_closed, may_evict
 from galera_swarm.services.supervisor.exchange.peers import Peers
-from galera_swarm.services.supervisor.exchange.protocol import MAX_LINE
+from galera_swarm.services.supervisor.exchange.protocol import KILLED, MAX_LINE
 from galera_swarm.services.supervisor.member import Peer
 from galera_swarm.services.supervisor.provider import Provider
 from galera_swarm.services.supervisor.reports import Reports
@@ -50,6 +50,7 @@ class Lifelines:
         self._threads: dict[str, threading.Thread] = {}
         self._deciding = threading.Lock()  # Two peers may die together.
         self._last_evicted = ""
+        self._killed: set[str] = set()
 
     def follow_view(self) -> None:
         self._threads = {uuid: thread for uuid, thread in self._threads.items() if thread.is_alive()}
@@ -94,6 +95,8 @@ class Lifelines:
                 phases, silences = b"", silences + 1
             except ConnectionResetError:
                 return True
+            if KILLED in phases.split():
+                self._killed.add(peer.uuid)
             self._note(peer, is_primary=phases.split()[-1:] == [b"primary"])
         return False
 
@@ -103,7 +106,10 @@ class Lifelines:
                 self._state.lifelines ^= {peer.uuid}
 
     def has_exited(self, peer: Peer, knock: Callable[[str], Knock] = knock) -> bool:
-        """Rule 2. The process that held the lifeline may have been killed alone."""
+        """Rule 2. The lifeline may have been reset while the server runs."""
+        if peer.uuid in self._killed:
+            self._killed.remove(peer.uuid)
+            return True
         knocks: list[Knock] = []
         while len(knocks) < _KNOCKS:
             knocks.append(knock(peer.address))

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from galera_swarm.services.supervisor.election.ballot import Ballot
 from galera_swarm.services.supervisor.exchange.addresses import Addresses
-from galera_swarm.services.supervisor.exchange.protocol import MAX_REQUEST, Exchange
+from galera_swarm.services.supervisor.exchange.protocol import KILLED, MAX_REQUEST, Exchange
 from galera_swarm.services.supervisor.member import Answer
 from galera_swarm.services.supervisor.state import State
 
@@ -39,3 +39,5 @@ class Listener:
         while request.verb == "watch" and not has_exited.is_set():
             connection.sendall(f"{self.state.phase()}\n".encode())
             has_exited.wait(_HEARTBEAT_SECONDS)
+        if request.verb == "watch" and self.state.server_pid and self.state.has_exited is has_exited:
+            connection.sendall(KILLED + b"\n")

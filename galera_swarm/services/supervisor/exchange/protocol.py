@@ -20,6 +20,8 @@ from dataclasses import astuple, dataclass, field
 from galera_swarm.services.supervisor.member import Answer
 
 PORT = 4569
+#: This is the last line of a lifeline if the server was killed and has not exited yet.
+KILLED = b"killed"
 MAX_REQUEST, MAX_LINE = 1024, 8192
 _REQUEST = re.compile(r"((?:[\w.-]+ ){6}[\w.-]+) ([0-9a-f]{64})\n", re.ASCII)
 

@@ -26,7 +26,8 @@ from galera_swarm.services.supervisor.stalls.survey import (
 )
 from galera_swarm.services.supervisor.state import State
 
-_SAMPLES_OF_HUNG_DISK = 20
+#: A disk that needs 6 s for a request is spared, and writes still resume within 15 s.
+_SAMPLES_OF_HUNG_DISK = 12
 _EXPLANATIONS = {
     Cause.UNKNOWN: "its applier threads hang",
     Cause.DISK_FULL: "its disk is full",

@@ -4,6 +4,7 @@ import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from signal import SIGKILL, SIGTERM
 
 import pytest
 
@@ -205,3 +206,20 @@ def test_a_lifeline_counts_while_its_peer_is_primary(tmp_path):
         other.has_exited.set()
         assert ended.result(20)
     assert survivor.state.lifelines == {peer("c").uuid}
+
+
+@pytest.mark.parametrize(("signal", "has_exited"), [(SIGKILL, True), (SIGTERM, False)])
+def test_a_killed_server_counts_as_gone_although_its_disk_keeps_it_from_exiting(tmp_path, signal, has_exited):
+    """Its port still accepts connections. After any other signal, the lifeline is closed by the test."""
+    other = fake_state(tmp_path / "peer", "galera-b", activity="primary", has_exited=threading.Event())
+    other.server_pid, other.kill = 7, lambda *_: None
+    with ThreadPoolExecutor() as pool, serving(other) as port:
+        survivor = FakeSurvivor(tmp_path, port=port)
+        ended = pool.submit(survivor.lifelines.await_closed, peer("b"))
+        assert wait_for(lambda: peer("b").uuid in survivor.state.lifelines, 20, every=0.005)
+        other.signal_server(signal)
+        if not other.has_exited.is_set():
+            other.server_pid = 0
+            other.has_exited.set()
+        assert ended.result(20)
+    assert survivor.lifelines.has_exited(peer("b"), lambda _: Knock.OTHER) == has_exited

@@ -106,6 +106,7 @@ def test_a_lifeline_carries_the_phase_until_the_server_exits(network: FakeNetwor
     with connected(host.listener) as client, client.makefile("rb") as stream:
         client.sendall(EXCHANGE.write_request(replace(ASK, verb="watch")))
         assert [stream.readline() for _ in range(3)][2] == b"primary\n"
+        host.state.server_pid = 0
         host.state.has_exited.set()
         assert set(stream.read().split()) <= {b"primary"}
 

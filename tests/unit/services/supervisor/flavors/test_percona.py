@@ -48,7 +48,8 @@ while [ -d /proc/$PPID ]; do sleep 0.02; done
 FAKE_CLIENT = """
 [ -e "$RUN/running" ] || exit 1
 echo "$*" >>"$RUN/mysql.args"
-! tee -a "$RUN/sql" | grep -Ff "$RUN/rejected" >&2
+tee -a "$RUN/sql" >"$RUN/input"
+! grep -Ff "$RUN/rejected" "$RUN/input" >&2
 """
 
 
