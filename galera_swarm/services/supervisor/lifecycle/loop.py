@@ -30,9 +30,9 @@ from galera_swarm.services.supervisor.server_log import lines_with
 from galera_swarm.services.supervisor.tasks import repeat
 from galera_swarm.services.supervisor.transfers.failures import count_failure
 
-#: The pause between rounds. While a member waits, the cluster may be down, so its first rounds are quicker.
-_PARKED_SECONDS, _WAITING_SECONDS, _EAGER_SECONDS = 1, 0.5, 0.1
-_EAGER_FOR, _REPORT_SECONDS, _RETRY_SECONDS = 20, 10, 3
+#: While a member waits, the cluster may be down, so its first rounds follow each other quickly.
+_EAGER_PAUSE, _EAGER_SECONDS, _USUAL_PAUSE = 0.1, 20, 0.5
+_REPORT_SECONDS, _RETRY_SECONDS = 10, 3
 _SHORTAGES = (errno.EAGAIN, errno.ENOMEM, errno.EMFILE, errno.ENFILE)
 
 
@@ -114,11 +114,9 @@ class Lifecycle:
             return None
         status = self.process.run(start.command)
         self._record_end(status)
-        return (
-            0
-            if self.process.is_stopping
-            else self._after_exit(start, status, was_join=held.verdict.action == "join")
-        )
+        if self.process.is_stopping:
+            return 0
+        return self._after_exit(start, status, was_join=held.verdict.action == "join")
 
     def _choose_action(self) -> Round:
         began, shown, shown_at = self.clock(), None, 0.0
@@ -138,14 +136,7 @@ class Lifecycle:
                 shown, shown_at = verdict, waited
             if is_decided:
                 return held
-            is_eager = waited < _EAGER_FOR
-            self.sleep(
-                _PARKED_SECONDS
-                if verdict.action == "park"
-                else _EAGER_SECONDS
-                if is_eager
-                else _WAITING_SECONDS
-            )
+            self.sleep(_EAGER_PAUSE if waited < _EAGER_SECONDS else _USUAL_PAUSE)
 
     def _show_evidence(self, held: Round, seconds: int) -> None:
         verdict = held.verdict
