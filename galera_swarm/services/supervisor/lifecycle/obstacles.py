@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
+from subprocess import STDOUT
 
 from galera_swarm.services.supervisor import programs
 from galera_swarm.services.supervisor.data.own_answer import OwnAnswer
@@ -80,7 +81,7 @@ class Obstacles:
         Reports(self.own.state).set_reason(
             "recovering", "Rolling back interrupted transactions before joining"
         )
-        process = programs.start(flavor.recovery_command("--innodb-fast-shutdown=0"))
+        process = programs.start(flavor.recovery_command("--innodb-fast-shutdown=0"), stderr=STDOUT)
         kill_when_idle(self.own.state, partial(has_ended, process), process.kill)
         return Verdict(
             "wait", "recovering", f"the rollback has ended with status {programs.exit_status(process)}"
