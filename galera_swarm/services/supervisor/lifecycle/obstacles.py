@@ -2,7 +2,7 @@
 
 import re
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from functools import partial
 from subprocess import STDOUT
@@ -13,6 +13,7 @@ from galera_swarm.services.supervisor.data.preparation import must_keep
 from galera_swarm.services.supervisor.data.recovery import Recovery
 from galera_swarm.services.supervisor.election.rounds import Round
 from galera_swarm.services.supervisor.election.table import Verdict
+from galera_swarm.services.supervisor.election.turns import wait_for_turn
 from galera_swarm.services.supervisor.lifecycle.server_process import has_ended, kill_when_idle
 from galera_swarm.services.supervisor.reports import Reports
 from galera_swarm.services.supervisor.transfers.failures import must_back_off, read_failures
@@ -27,6 +28,9 @@ class Obstacles:
     clock: Callable[[], float]
     _stalls: int = 0
     _join_not_before: float = float("-inf")
+    #: This member's epoch and the members of the view that it may join, and since when.
+    _chance: tuple[str, Collection[str]] = ("", ())
+    _chance_since: float = 0
 
     def count_stall(self) -> None:
         """A member that stalls after every join pauses the cluster each time.
@@ -65,7 +69,14 @@ class Obstacles:
                 f" and has no room to keep a copy{volume.room_left()}",
                 "you free some space, or delete the data with `galera-swarm discard` (discard unusable)",
             )
-        return self._finish_rollback() if keeps_position and data.flaw != "ddl" else None
+        rollback = self._finish_rollback() if keeps_position and data.flaw != "ddl" else None
+        return rollback or self._wait_for_turn(held)
+
+    def _wait_for_turn(self, held: Round) -> Verdict | None:
+        state, view = self.own.state, {name for each in held.primaries for name in each.view_members}
+        if self._chance != (state.epoch, view):
+            self._chance, self._chance_since = (state.epoch, view), self.clock()
+        return wait_for_turn(state.name, held.standings, view, self.clock() - self._chance_since)
 
     def _finish_rollback(self) -> Verdict | None:
         """InnoDB rolls interrupted transactions back in the background.
