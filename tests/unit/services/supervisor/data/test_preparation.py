@@ -88,7 +88,7 @@ def test_only_sound_data_joins_from_its_position(member, data, position, is_kept
 def test_every_attempt_of_a_resync_needs_its_donor(member: IdleMember, donor: str, expected: str) -> None:
     member.put({".galera-swarm/operator/donor": "of-an-earlier-request\n"})
     member.kept.request_resync(donor)
-    held = round_of("join", answer(2), answer(3, "joining"), answer(40))
+    held = round_of("join", answer(2), answer(3, "recovering"), answer(40))
 
     def attempt() -> str:
         if obstacle := Obstacles(member.own, member.recovery, lambda: 0).find(held):
