@@ -10,7 +10,8 @@ exec </dev/null
 MARIADB_ROOT_PASSWORD=$MYSQL_ROOT_PASSWORD
 mysql=(docker_process_sql)
 
-command -v mysql >/dev/null || mysql() { mariadb "$@"; } # Newer images have only the mariadb names.
+# Newer images have only the mariadb names.
+command -v mysql >/dev/null || mysql() { mariadb "$@"; }
 command -v mysqladmin >/dev/null || mysqladmin() { mariadb-admin "$@"; }
 
 mysql_note() { printf '[Note] %s\n' "$*"; }

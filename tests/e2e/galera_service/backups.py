@@ -107,13 +107,13 @@ class Agents:
 
     def beside(self, n: int, more: Sequence[str]) -> list[str]:
         """Return the arguments of `docker run` that agent and prover share."""
-        of = self.members
+        of, released = self.members, None if self.services == SERVICE.parent else self.services / "galera"
         return [
             *("--detach", "--network", of.prefix, "--memory=512m"),
             *("--entrypoint", "/opt/galera-swarm-backup/agent"),
             *(
                 f"--volume={of.name(n)}:/var/lib/mysql",
-                f"--volume={program_dir(None if self.services == SERVICE.parent else self.services / 'galera')}:/opt/galera-swarm:ro",
+                f"--volume={program_dir(released)}:/opt/galera-swarm:ro",
             ),
             *(
                 f"--volume={self.services}/backup:/opt/galera-swarm-backup:ro",

@@ -11,6 +11,7 @@ import zlib
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 import pymysql
 
@@ -206,7 +207,7 @@ class Members:
         listed = f"cd {RUN_DIR}; cat lifelines; ls lifeline-*"  # 0.7.0 has a file for each.
         return len(self.inside(n, listed, check=False).split())
 
-    def ask(self, n: int, request: str, **arguments: object) -> dict:
+    def ask(self, n: int, request: str, **arguments: object) -> Any:
         """Sends a request to the member's supervisor, and returns the reply."""
         line = json.dumps({"request": request, **arguments})
         return json.loads(docker("exec", "-i", self.name(n), "/opt/galera-swarm/ask", stdin=f"{line}\n"))

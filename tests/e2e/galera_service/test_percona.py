@@ -43,7 +43,9 @@ def image() -> str:
 
 @pytest.fixture
 def members(image: str, tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Members]:
-    yield from closed_at_the_end(Members(scratch=tmp_path, image=image, flavor="percona-xtradb-cluster"), request)
+    yield from closed_at_the_end(
+        Members(scratch=tmp_path, image=image, flavor="percona-xtradb-cluster"), request
+    )
 
 
 @pytest.mark.parametrize("case", SAME, ids=lambda case: case.__name__.removeprefix("test_"))

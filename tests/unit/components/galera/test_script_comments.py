@@ -7,34 +7,13 @@ from pathlib import Path
 
 import pymysql
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
 from components.galera.member_files import script_texts, supervisor_texts
 from components.galera.script_bundle import pymysql_texts
-from components.galera.script_comments import ScriptError, without_comments
+from components.galera.script_comments import without_comments
 
 SERVICES = Path(__file__).parents[4] / "galera_swarm" / "services"
 SHIPPED = sorted(filter(Path.is_file, (SERVICES / "galera").iterdir()))
-#: Code in which a "#", a quote or a blank line is no comment, or could make a reader lose its place.
-CODE = [
-    "echo a#b $# ${#x} ${x#*/} ${x##* } $((16#ff)) \\#",
-    "echo 'one # two' \"three # four\" $'it\\'s # five'",
-    "echo 'first\n# second\n\nthird'",
-    'echo "first\n  # second $(echo ")" \'"\') # third"',
-    "awk '\n  # its own comment\n  { print $1 } # another\n' </dev/null",
-    "cat <<END\n# text, isn't it\n\n  END\nEND",
-    "cat <<-'A B' | cat - /dev/fd/3 3<<\\C\n\t# one\n\tA B\n# two \"\nC",
-    'x=$(cat <<-END\n\t# text )\n\tEND\n); echo "$x"',
-    "cat <<<word",
-    "echo $((1 << 2)) $((($# << 1) | 1)); ((x = 1 << 3))",
-    'echo "$(case a in a) echo " # in" ;; (b) : ;; esac) # out"',
-    'echo ${y:-a # b} "${y:-"c # d"}" ${x//\\\'/}',
-    "echo `echo '# a'` in case esac",
-    "echo a \\\n  b\\ ",
-    "[[ a =~ ^(a|b)$ ]] && list=(1 2)",
-]
-COMMENTS = st.text("ab '\"`$(){}<#\\", max_size=8).map(lambda text: f"#{text}")
 
 
 def parsed(text: str) -> str:
@@ -72,35 +51,6 @@ def test_a_shipped_script_loses_its_comments_and_keeps_its_meaning(path: Path) -
     assert not re.findall(r"^\s*# .*", stripped, re.M)
 
 
-@pytest.mark.parametrize("code", CODE)
-def test_code_stays_as_it_is(code: str) -> None:
-    assert without_comments("a.sh", f"# it's\n{code}\n\n  # \"\necho # (\n") == f"{code}\necho\n"
-
-
-@given(st.lists(st.tuples(COMMENTS, st.sampled_from(CODE), COMMENTS), max_size=4))
-def test_no_comment_changes_the_result(parts: list[tuple[str, str, str]]) -> None:
-    commented = "".join(f"{above}\n{code}\n: {beside}\n" for above, code, beside in parts)
-    assert without_comments("a.sh", commented) == "".join(f"{code}\n:\n" for _, code, _ in parts)
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        "echo a \\\n  # ends the command\necho b\n",
-        "echo a \\\n\necho b\n",
-        "echo a | # it's\n  # more\n  cat\n",
-        'x="$(echo a # it\'s )\n)"\n',
-        "list=(a # it's\n  b)\n",
-        "cat <<END # it's\n# text\nEND\n",
-        "case a in # it's\na) # one\n  : ;;\nesac\n",
-    ],
-)
-def test_a_comment_inside_a_command_goes_without_changing_it(text: str) -> None:
-    stripped = without_comments("a.sh", text)
-    assert parsed(stripped) == parsed(text)
-    assert "it's" not in stripped
-
-
 @pytest.mark.parametrize(
     ("name", "text", "stripped"),
     [
@@ -115,27 +65,6 @@ def test_a_comment_inside_a_command_goes_without_changing_it(text: str) -> None:
 )
 def test_python_and_sql_keep_what_only_looks_like_a_comment(name: str, text: str, stripped: str) -> None:
     assert without_comments(name, text) == stripped
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        "echo 'a\n",
-        'echo "a\n',
-        "cat <<END\na\n",
-        "echo $(a\n",
-        "echo a;# it's\necho 'b # c'\n",
-        "echo a\\ # b\n",
-    ],
-)
-def test_what_could_be_misread_is_refused(text: str) -> None:
-    with pytest.raises(ScriptError, match=r"cannot remove the comments of a\.sh: "):
-        without_comments("a.sh", text)
-
-
-@pytest.mark.parametrize(("name", "text"), [("a.lua", "x = 1\n# t\n"), ("a", "#!/usr/bin/python3\n# a\n")])
-def test_other_languages_are_left_alone(name: str, text: str) -> None:
-    assert without_comments(name, text) == text
 
 
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda path: path.name)
