@@ -107,5 +107,5 @@ def test_the_query_below_a_shortened_list_of_tables_lists_them_all(
         "CREATE SEQUENCE numbers",
         "CREATE VIEW a_view AS SELECT 1",
     )
-    (query,) = statements(list(table_warnings(tables_now([f"{kind}\t9\ta.b\t-"]))))
+    (query,) = statements(list(table_warnings(tables_now([(kind, 9, "a.b", "-")]))))
     assert {row[1] for row in source.sql(query) if row[0] == kind} == expected
