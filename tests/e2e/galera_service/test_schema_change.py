@@ -46,7 +46,7 @@ def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReques
     authority = Authority(tmp_path_factory.mktemp("tls"))
     authority.lay("clients.pem")
     (scratch / "ca.pem").write_text(authority.certificate)
-    made.mounts.append(f"{authority.directory}:/etc/galera-swarm/tls:ro")
+    made.mounts = [f"{authority.directory}:/etc/galera-swarm/tls:ro"]
     made.settings = ["GALERA_TLS_CLIENTS=optional"]
     for members in closed_at_the_end(made, request):
         members.bootstrap(1, 2)
