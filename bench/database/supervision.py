@@ -1,4 +1,4 @@
-"""What a member's scripts and supervisor cost beside those of 0.7.0: while idle, and after a crash of all."""
+"""What a member's supervisor costs beside the scripts of 0.7.0: while idle, and after a crash of all."""
 
 import re
 import statistics

@@ -1,1 +1,1 @@
-"""The members' scripts in the real image: plain containers on one bridge network of the host's Docker."""
+"""The members' supervisor in the real image: plain containers on one bridge network of the host's Docker."""
