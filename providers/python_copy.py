@@ -2,6 +2,9 @@
 
 from pathlib import Path
 
+#: Where a member and its trial have it. services/galera/entrypoint names it too.
+PYTHON_DIRECTORY = "/opt/galera-swarm-python"
+
 
 def copy_python(image: str, directory: str) -> list[str]:
     """Return the last arguments of the `docker run` that does it."""

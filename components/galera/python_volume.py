@@ -8,8 +8,9 @@ from components.container_parts import Volume
 from components.infrastructure import ServiceHost
 from galera_swarm.settings.oldest_release import SUPERVISOR_VOLUME
 from providers.backup import PythonVolume, PythonVolumeArgs
+from providers.python_copy import PYTHON_DIRECTORY
 
-PYTHON_VOLUME = Volume(name=SUPERVISOR_VOLUME, target="/opt/galera-swarm-python")
+PYTHON_VOLUME = Volume(name=SUPERVISOR_VOLUME, target=PYTHON_DIRECTORY)
 
 
 def install_python(

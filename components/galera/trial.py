@@ -10,8 +10,8 @@ from components.galera.member_files import INSIDE, supervisor_texts
 from components.galera.script_bundle import bundle
 from galera_swarm.settings.sizing import GCACHE, REDO_LOG
 from providers.galera import MemberVolume, TriedConfiguration, TriedConfigurationArgs
-from providers.galera.trial import PYTHON_DIRECTORY
 from providers.galera.tried_configuration import WITHOUT_TLS
+from providers.python_copy import PYTHON_DIRECTORY
 
 #: The modules that write a configuration and initialise a data directory. A change to one repeats the trial.
 _NEEDED = re.compile(

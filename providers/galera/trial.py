@@ -14,11 +14,10 @@ from typing import Any
 from providers.containers import find_container
 from providers.galera.errors import GaleraError
 from providers.galera.upgrade_path import UNKNOWN, Release
-from providers.python_copy import copy_python
+from providers.python_copy import PYTHON_DIRECTORY, copy_python
 from providers.ssh import Session
 
 LABEL = "galera-swarm.trial"
-PYTHON_DIRECTORY = "/opt/galera-swarm-python"
 #: The overall timeout. Finding a refused line takes several starts, and the image may have to be pulled.
 TRIAL_SECONDS = 900.0
 #: The most server output to include in a message.

@@ -155,7 +155,8 @@ class State(OfRun):
     lifelines: frozenset[str] = frozenset()
 
     def __post_init__(self) -> None:
-        #: Whoever records something of a running server in the volume holds this, and checks that it runs.
+        #: A thread holds this while it writes a running server's state to the volume, after checking
+        #: that the server still runs.
         self.recording = threading.RLock()
         self._publishing = threading.Lock()
 

@@ -34,7 +34,7 @@ def election_of(host: Host) -> Election:
 
 
 def refusal(candidate: Host, answers: list[Answer] | None = None) -> str:
-    """Collect the votes of all that answer, whoever would win the election. Return why that has failed."""
+    """Collect the votes of all that answer, regardless of the winner. Return why that has failed."""
     answers = answers or candidate.answers()
     held = Round(Verdict("bootstrap", "", "", voters=tuple(each["member"] for each in answers)), answers)
     return candidate.run(election_of(candidate)._collect_votes(held, "attempt", 0))
