@@ -39,6 +39,16 @@ def test_the_index_lists_every_page() -> None:
     assert manual - set(re.findall(r"\]\(([^)#]+)", (DOCS / "index.md").read_text())) == set()
 
 
+def test_the_manual_links_to_no_page_that_its_build_leaves_out() -> None:
+    pages = [page for page in DOCS.rglob("*.md") if page.parent.name not in ("adr", "internals")]
+    assert [page.name for page in pages if re.search(r"\]\([./]*(adr|internals)/", page.read_text())] == []
+
+
+def test_every_table_follows_a_blank_line() -> None:
+    """MkDocs would show it as a paragraph."""
+    assert [page.name for page in PAGES if re.search(r"(?m)^[^|\n].*\n\|.*\n\| ---", page.read_text())] == []
+
+
 def test_the_manual_builds_without_warnings(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "mkdocs", "build", "--site-dir", str(tmp_path)]
     built = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)

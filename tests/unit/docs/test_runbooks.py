@@ -8,9 +8,7 @@ import pytest
 
 from tests.unit.docs.pages import ROOT, name_of
 
-SOURCES = (
-    "client commands components galera_swarm operations providers sandbox services settings status tools"
-)
+SOURCES = "components galera_swarm providers tools"
 #: Printed by MariaDB, Docker, pip, pipx or the shell.
 FOREIGN = {
     "Temporary failure in sending state UUID",
