@@ -50,7 +50,6 @@ nav:
       - how-to/drill.md
       - how-to/upgrade-docker.md
       - how-to/softlayer.md
-      - how-to/project.md
       - how-to/pulumi.md
       - how-to/update.md
       - how-to/upgrade-steps.md
@@ -76,7 +75,6 @@ nav:
       - reference/json.md
       - reference/terminal.md
       - reference/configuration.md
-      - reference/changes.md
       - reference/outputs.md
       - reference/environment.md
       - reference/ports.md
@@ -85,7 +83,6 @@ nav:
       - reference/applications.md
       - reference/member.md
       - reference/sizing.md
-      - reference/large-databases.md
       - reference/versions.md
       - reference/replication-sources.md
       - reference/untested.md
@@ -97,7 +94,6 @@ nav:
       - explanation/failover.md
       - explanation/recovery.md
       - explanation/backups.md
-      - explanation/discovery.md
       - explanation/security.md
       - explanation/architecture.md
       - explanation/scope.md

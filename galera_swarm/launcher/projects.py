@@ -186,7 +186,7 @@ def _without_a_record(project: Path) -> NoReturn:
     message = (
         f"{project} has no {pin.DIRECTORY}/record.json, as after `pulumi new`, and nothing else tells"
         " which files you have changed; if you have no copy of it, a new project takes the stacks over, as"
-        " on another workstation (docs/how-to/project.md)"
+        " on another workstation (docs/how-to/team.md#share-a-stack)"
     )
     name = carried.name_of(project) or project.name
     place = shlex.quote(str(project.with_name(f"{project.name}-2")))

@@ -13,7 +13,7 @@ _HEAD = """\
 
 `galera-swarm` works in any directory of a project, and runs the project's own version of a command.
 `--stack NAME` selects the stack; the default is `$STACK`, or `dev`. The commands `new`, `update`, `convert`,
-`run` and `completion` manage [projects](../how-to/project.md). `--verbose` shows Pulumi's full output,
+`run` and `completion` manage [projects](../how-to/team.md#projects). `--verbose` shows Pulumi's full output,
 and `--json` a [stable format](json.md). `galera-swarm COMMAND --help` describes each command in full.
 
 ## Exit codes
