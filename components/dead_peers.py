@@ -3,7 +3,7 @@
 TCP keepalive probes only idle connections. If the client dies before it has acknowledged a reply, the kernel
 retransmits instead, by default for 15 minutes. `tcp_retries2` = N limits that to 0.2 s * (2^(N+1) - 1).
 HAProxy's `tcp-ut` is no substitute, because it also cuts a live client that pauses while it reads a result.
-docs/how-to/upgrade-steps.md repeats the values, for services that earlier releases have created.
+A service that was created without them gets them from its server (components/host/priority.py).
 """
 
 #: A database member gives up after 13 s, or 20 s if the connection is idle. That leaves time for a commit

@@ -1,19 +1,21 @@
 """CPU and memory priority for members and load balancers.
 
 A swarm service has no CPU weight (a reservation only places tasks), and Pulumi's Docker provider cannot set
-its OOM score. A program on each server therefore sets both whenever such a container starts.
+its OOM score. A program on each server therefore sets both whenever such a container starts. It also sets
+the container's sysctls, since that provider could add them to an existing service only by replacing it.
 
 The same program loads the firewall's rules again after a flush, and exports the server's state for alerts.
 It runs outside the members' memory limits, so it also kills a database server that has run out of memory.
 """
 
+from components.dead_peers import BALANCER_SYSCTLS, MEMBER_SYSCTLS
 from components.host.firewall import PROGRAM_PATH as FIREWALL
 from components.host.script import Part, shell, standalone
 from providers.existing.mounts import AWAITED_MOUNTS
 
 SERVICE = "galera-swarm-priority"
-#: The commands of members and of load balancers, which a busy member would otherwise starve.
-COMMANDS = ("/opt/galera-swarm.sh", "/opt/galera-swarm/serve")
+#: The commands of members and of load balancers (which a busy member would starve), with their sysctls.
+COMMANDS = {"/opt/galera-swarm.sh": MEMBER_SYSCTLS, "/opt/galera-swarm/serve": BALANCER_SYSCTLS}
 #: Docker's default is 1024.
 CPU_SHARES = 16384
 #: With -1000, a member that reaches its own memory limit would hang instead of being killed.
@@ -32,7 +34,12 @@ def program() -> str:
         shell("thrashing"),
         values={
             "service": SERVICE,
-            "commands": COMMANDS,
+            "commands": [*COMMANDS],
+            "sysctls": [
+                f"{command} /proc/sys/{key.replace('.', '/')} {value}"
+                for command, sysctls in COMMANDS.items()
+                for key, value in sysctls.items()
+            ],
             "cpu_shares": CPU_SHARES,
             "oom_score": OOM_SCORE,
             "firewall": FIREWALL,

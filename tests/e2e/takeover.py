@@ -5,13 +5,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from components.dead_peers import MEMBER_SYSCTLS
 from galera_swarm.settings import default_tls, stack_file
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
 from tests.e2e.full_stack import images_of
 from tests.e2e.ledger import Ledger, ask
 from tests.e2e.releases import IMAGES, checkout_of
-from tests.e2e.stack import ROOT, Stack, temporary_stack
+from tests.e2e.stack import ROOT, Stack, await_condition, temporary_stack
 
 #: Resources that are changed in place, if at all.
 NEVER_REPLACED = re.compile(
@@ -59,6 +60,14 @@ def volumes_and_networks(cluster: Cluster) -> set[tuple[str, str]]:
     }
 
 
+def has_sysctls(cluster: Cluster) -> bool:
+    """Return whether every member has today's sysctls, which the services of early releases do not define."""
+    files = " ".join(f"/proc/sys/{key.replace('.', '/')}" for key in MEMBER_SYSCTLS)
+    read = f"docker exec $(docker ps -q --filter label=com.docker.swarm.service.name={{}}) cat {files}"
+    found = (cluster.on(member, read.format(member.service)).split() for member in cluster.members)
+    return all(values == [*MEMBER_SYSCTLS.values()] for values in found)
+
+
 def take_over(stack: Stack, client_host: str = "%") -> Ledger:
     """Run today's `up` under a writing client. It must replace nothing that holds data, and lose no write."""
     before = stack.outputs()
@@ -87,5 +96,6 @@ def take_over(stack: Stack, client_host: str = "%") -> Ledger:
         assert ledger.lost_on(endpoint) == set()
         assert ask(endpoint, cluster.password, ROWS) == rows
     cluster.await_synced(60)  # a backup desyncs its member for a moment
+    await_condition("the members' sysctls", lambda: has_sysctls(cluster), 60)
     assert stack.changes() == {}
     return ledger

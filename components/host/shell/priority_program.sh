@@ -2,7 +2,8 @@
 # shellcheck disable=SC2034,SC2154 # components/host/priority.py prepends the variables
 # The body of the service galera-swarm-priority, which runs as root on every server. `run` has four loops:
 # - `prefer` raises the CPU weight and lowers the OOM score of each database member and load balancer that
-#   starts. It recognises their containers by the entrypoints in `commands`.
+#   starts. It recognises their containers by the entrypoints in `commands`. It also applies `sysctls`, whose
+#   entries are COMMAND FILE VALUE.
 # - keep_firewall calls the script `firewall`, which loads its rules again if they were flushed.
 # - export_survey runs `survey`, the text of survey.sh, and turns its KEY=value lines into metrics.
 # - watch_for_thrashing (thrashing.sh) kills a database server that has run out of memory.
@@ -27,6 +28,17 @@ prefer() { # CONTAINER
   [[ $pid != 0 && " ${commands[*]} " == *" $command "* ]] || return 0
   docker update --cpu-shares "$cpu_shares" "$1" >/dev/null
   protect "$pid" || echo "cannot lower the OOM score of the container $1" >&2
+  set_sysctls "$pid" "$command" || echo "cannot set the sysctls of the container $1" >&2
+}
+
+# A file below /proc/sys/net belongs to the network of the process that opens it. The server's own stays as it is.
+set_sysctls() { # PID COMMAND
+  local network="/proc/$1/ns/net" entry command file value
+  [[ ! $network -ef /proc/self/ns/net ]] || return 0
+  for entry in "${sysctls[@]}"; do
+    read -r command file value <<<"$entry"
+    [[ $command != "$2" ]] || nsenter --net="$network" tee "$file" <<<"$value" >/dev/null || return 1
+  done
 }
 
 # The parent comes first, so that a child that starts meanwhile inherits the score.
