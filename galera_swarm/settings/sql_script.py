@@ -17,7 +17,7 @@ from galera_swarm.services.agent_common.tokens import tokens
 MOST_READ: Final = 32 * 1024 * 1024
 #: Bytes to read for the first statements, or the last.
 HEAD: Final = 256 * 1024
-#: The magic number of zstd, which the members' image can decompress but Python cannot.
+#: The magic number of zstd. Python can be built without it, so the first member checks these scripts.
 ZSTANDARD: Final = b"\x28\xb5\x2f\xfd"
 
 _GZIP: Final = b"\x1f\x8b"

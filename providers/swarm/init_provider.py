@@ -19,7 +19,7 @@ from providers.swarm.existing_swarm import answers, existing_swarm, none_has_one
 from providers.swarm.joining import SERVER_PATIENCE_SECONDS, Joiner, joined
 from providers.swarm.leaving import dissolve
 from providers.swarm.manager_link import any_manager, reach, same_server
-from providers.swarm.node_certificates import LENGTHEN
+from providers.swarm.node_certificates import lengthen
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -138,8 +138,7 @@ def _initialise(server: Session, props: Mapping[str, Any]) -> dict[str, Any]:
             options += f" --default-addr-pool {pool} --default-addr-pool-mask-length {mask}"
         server.must(f"docker swarm init {options}", doing="creating the swarm", timeout_seconds=120)
         if not props.get("keep_certificates"):
-            # Refused as "out of sequence" if the leader changes the swarm's object at the same moment.
-            server.must(f"{LENGTHEN} || {LENGTHEN}", doing="issuing its certificates", timeout_seconds=180)
+            lengthen(server)
         local = docker_swarm(server)
     if not local.is_manager:
         message = (

@@ -49,6 +49,18 @@ def test_after_three_years_one_up_is_enough(site: Site, tmp_path: Path) -> None:
     comes_back(site)
 
 
+def test_up_replaces_the_short_lived_certificates_of_an_older_swarm(site: Site) -> None:
+    (server,) = site.servers()
+    server.run("docker swarm ca --rotate --quiet --cert-expiry 2160h")
+    assert end_of(server.run(f"cat {NODE}.crt")) < datetime.now(UTC) + timedelta(days=91)
+    assert "node certificates" in site.command("status").stdout
+    containers = server.run("docker ps -q --filter label=com.docker.swarm.task")
+    comes_back(site)
+    assert end_of(server.run(f"cat {NODE}.crt")) > datetime.now(UTC) + timedelta(days=9 * 365)
+    assert server.run("docker ps -q --filter label=com.docker.swarm.task") == containers
+    assert "node certificates" not in site.command("status").stdout
+
+
 def test_the_runbook_replaces_a_swarm_whose_certificates_have_expired(site: Site, tmp_path: Path) -> None:
     (server,) = site.servers()
     expired = Authority(tmp_path, days=-10)  # Docker checks the dates before the issuer

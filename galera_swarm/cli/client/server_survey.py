@@ -93,9 +93,9 @@ class Survey:
     tasks: Sequence[StuckTask] = ()
 
     @property
-    def swarm_spec(self) -> Mapping[str, Any]:
-        """Return the swarm's settings, which only a manager with a leader knows."""
-        return (json.loads(self.facts.one("swarm") or "{}").get("Cluster") or {}).get("Spec") or {}
+    def cluster(self) -> Mapping[str, Any]:
+        """Return the swarm's settings and CA, which only a manager with a leader knows."""
+        return json.loads(self.facts.one("swarm") or "{}").get("Cluster") or {}
 
     @property
     def awaited_mounts(self) -> str:

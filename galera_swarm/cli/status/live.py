@@ -181,9 +181,7 @@ def _ask_servers(outputs: Outputs, declared: Declared | None) -> StackNow:
         shown=tuple(tuple(a.rows[view] for a in answers if view in a.rows) for view in VIEWS),
         certificates=tuple(certificate for a in answers for certificate in a.certificates),
         clocks=diagnosis.clocks,
-        has_short_node_certificates=any(
-            are_short_lived(seen.swarm_spec) for seen in diagnosis.surveys.values()
-        ),
+        has_short_node_certificates=any(are_short_lived(seen.cluster) for seen in diagnosis.surveys.values()),
     )
 
 

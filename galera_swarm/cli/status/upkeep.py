@@ -45,8 +45,8 @@ def _docker(now: StackNow, config: StackConfig) -> Iterator[str]:
         )
     if now.has_short_node_certificates:
         yield (
-            "the swarm's node certificates last 90 days, so it may not start again after 18 days without"
-            " power: see docs/how-to/servers.md#switch-a-stack-off"
+            "the swarm's node certificates still last 90 days, so it may not start again after 18 days"
+            " without power: run `galera-swarm up` while all nodes are ready"
         )
     if config.network.encrypted and (odd := docker_releases.cut_off_by_encryption(versions)):
         yield (

@@ -2,7 +2,7 @@
 
 Each installs missing tools, starts the sandbox (the local imitation of SoftLayer) if the stack runs there,
 and runs Pulumi. A repair corrects drift that Pulumi does not see, such as a user that was dropped by SQL;
-`up` plans its repairs and carries them out before it runs Pulumi.
+`up` plans its repairs, and carries out most of them before it runs Pulumi.
 """
 
 import time
@@ -20,7 +20,7 @@ from galera_swarm.cli.operations.deploy.events import RunEvents
 from galera_swarm.cli.operations.deploy.silence import Silence
 from galera_swarm.cli.operations.deploy.status_check import StatusCheck
 from galera_swarm.cli.operations.lifecycle.exclusive import changing
-from galera_swarm.cli.operations.repair.plan import Plan
+from galera_swarm.cli.operations.repair.plan import Plan, Repair
 from galera_swarm.services.agent_common.masking import printable
 from galera_swarm.workstation.errors import PartlyDoneError, ToolError
 from galera_swarm.workstation.install.background_build import BackgroundBuild
@@ -83,17 +83,8 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
                 silence.begin()
                 status.watch()
 
-            _repair(stack, plan, begin, verbose=verbose)
-            try:
-                if confirm and not is_reviewed:
-                    review(stack, confirm)
-                changes = _deploy(stack, begin, verbose=verbose)
-            except ToolError:
-                for repair in (repair for repair in plan.repairs if not repair.refresh and not repair.user):
-                    print_message(
-                        f"note: this repair ran before the deployment stopped: {printable(repair.fault)}"
-                    )
-                raise
+            unasked = None if is_reviewed else confirm
+            changes = _repair_and_deploy(stack, plan, unasked, begin, verbose=verbose)
         if stack.local:
             sandbox.record_ready(name)
         print_message("")
@@ -111,6 +102,26 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
         raise error
     if verdict.ending:
         print(verdict.ending, flush=True)
+    return changes
+
+
+def _repair_and_deploy(
+    stack: EngineStack, plan: Plan, confirm: Confirm | None, begin: Callable[[], None], *, verbose: bool
+) -> Mapping[str, int]:
+    """Run Pulumi between the repairs that precede and follow it. confirm: for a review that is still due."""
+    first = [repair for repair in plan.repairs if not repair.is_last]
+    _repair(stack, first, begin, verbose=verbose)
+    try:
+        if confirm:
+            review(stack, confirm)
+        changes = _deploy(stack, begin, verbose=verbose)
+    except ToolError:
+        for repair in (repair for repair in first if not repair.refresh and not repair.user):
+            print_message(f"note: this repair ran before the deployment stopped: {printable(repair.fault)}")
+        raise
+    if first != plan.repairs:
+        last = [repair for repair in _plan_repairs(stack).repairs if repair.is_last]
+        _repair(stack, last, begin, verbose=verbose)
     return changes
 
 
@@ -177,20 +188,22 @@ def _shown(plan: Plan) -> Plan:
     return plan
 
 
-def _repair(stack: EngineStack, plan: Plan, begin: Callable[[], None], *, verbose: bool) -> None:
+def _repair(
+    stack: EngineStack, repairs: Sequence[Repair], begin: Callable[[], None], *, verbose: bool
+) -> None:
     """Carry out the planned repairs, and prepare Pulumi for its part of them."""
     from providers.galera.user_provider import INCOMPLETE_USERS
 
-    for repair in plan.repairs:
+    for repair in repairs:
         begin()
         try:
             for line in repair.carry_out():
                 print_message(line)
         except Exception as exc:  # noqa: BLE001 - the run goes on, and its end reports what is left
             print_message(f"warning: a repair failed ({repair.fault}): {exc!r}")
-    if targets := [f"--target={urn}" for repair in plan.repairs for urn in repair.refresh]:
+    if targets := [f"--target={urn}" for repair in repairs for urn in repair.refresh]:
         swarm_runs.refresh(stack, *targets, verbose=verbose)
-    stack.environment[INCOMPLETE_USERS] = "\n".join(repair.user for repair in plan.repairs if repair.user)
+    stack.environment[INCOMPLETE_USERS] = "\n".join(repair.user for repair in repairs if repair.user)
 
 
 def _remaining_faults(stack: EngineStack, plan: Plan) -> list[str]:

@@ -1,6 +1,7 @@
 """Examines a stack for drift that Pulumi does not see, and plans the repairs that `up` and `preview` show.
 
-It covers accounts, services, swarm nodes, firewalls and Docker daemons. Planning changes nothing.
+It covers accounts, services, swarm nodes and their certificates, firewalls and Docker daemons. Planning
+changes nothing.
 """
 
 import functools
@@ -18,6 +19,7 @@ from galera_swarm.cli.client.server_survey import Survey, survey
 from galera_swarm.cli.client.server_swarm_checks import LOST_PORT_ERROR
 from galera_swarm.cli.client.stack import DeployedStack, NotDeployedError
 from galera_swarm.cli.operations.repair.accounts import plan_accounts
+from galera_swarm.cli.operations.repair.certificates import can_lengthen, certificate_repair
 from galera_swarm.cli.operations.repair.engines import LOST_PORT, has_leaked_port, plan_restarts, plan_revival
 from galera_swarm.cli.operations.repair.firewall import firewall_repair
 from galera_swarm.cli.operations.repair.nodes import node_repair
@@ -127,6 +129,8 @@ def _plan_servers(stack: DeployedStack, diagnosis: Diagnosis, leaking: list[str]
             plan.add(plan_revival(reached, restarts))
     except SshError as exc:
         plan.unchecked.append(f"whether Docker can restart: {exc}")
+    if can_lengthen(diagnosis):
+        plan.repairs.append(certificate_repair(diagnosis, stack.resources()))
     return plan
 
 

@@ -12,6 +12,7 @@ class Repair:
 
     carry_out: runs before Pulumi, and yields lines of progress. refresh: the URNs that Pulumi has to read
     again to see the fault. user: the declared user, as USER@HOST, to which Pulumi adds what is missing.
+    is_last: it runs after Pulumi instead, if a new plan still has it.
     """
 
     fault: str
@@ -19,6 +20,7 @@ class Repair:
     carry_out: Callable[[], Iterable[str]] = tuple
     refresh: Sequence[str] = ()
     user: str = ""
+    is_last: bool = False
 
 
 @dataclass

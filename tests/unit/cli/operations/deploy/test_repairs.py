@@ -51,6 +51,21 @@ def test_a_repair_is_shown_by_both_and_made_by_up(monkeypatch, tmp_path, capsys,
     assert repair.call_count == calls
 
 
+@pytest.mark.parametrize(
+    ("is_still_planned", "failing", "steps"),
+    [(True, None, ["up", "repair", "refresh"]), (False, None, ["up"]), (True, "up", ["up"])],
+)
+def test_a_last_repair_follows_pulumi(monkeypatch, tmp_path, is_still_planned, failing, steps) -> None:
+    def carry_out() -> list[str]:
+        log.append("repair")
+        return []
+
+    plan = Plan([Repair(fault="short", action="long", carry_out=carry_out, refresh=["urn"], is_last=True)])
+    with playing(monkeypatch, tmp_path, plans=[plan] * (1 + is_still_planned), failing=failing) as log:
+        assert main(["up"]) == bool(failing)
+    assert [step for step in log if step in ("up", "repair", "refresh")] == steps
+
+
 def test_repairs_are_shown_before_the_question_and_wait_for_it(monkeypatch, tmp_path, capsys) -> None:
     repair = Mock()
     with playing(monkeypatch, tmp_path, plans=[plan_of(repair)], steps=[RESET]), pytest.raises(ToolError):
