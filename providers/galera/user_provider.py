@@ -33,7 +33,7 @@ from providers.galera.accounts import (
     set_password,
     stored_password,
 )
-from providers.galera.definers import plan_handover
+from providers.galera.definers import Step, plan_handover
 from providers.galera.errors import GaleraError
 from providers.galera.grants import (
     DEMOTED,
@@ -171,7 +171,7 @@ class DatabaseUserProvider(StatelessProvider):
             revoked = beyond(has if "grants" in resets else declared(olds.get("grants") or ()), wanted)
             keep_objects_working(connection, f"{user}@{host}", has, revoked, wanted)
             former = None if olds else props.get("former_host")
-            handover = plan_handover(connection, user, former, host) if former else []
+            handover = _handover(connection, user, former, host, wanted) if former else []
             if is_incomplete or not exists:
                 create_if_missing(connection, user, host, passwords, _restricting({}, props))
             if "password" in resets or passwords != (olds["password"], _previous(olds)):
@@ -193,6 +193,14 @@ class DatabaseUser(Resource, module="galera", name="DatabaseUser"):
     def __init__(self, name: str, args: DatabaseUserArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         secrets = ["root_password", "password", *["previous_password"] * (args.previous_password is not None)]
         super().__init__(DatabaseUserProvider(), name, props_of(args, DatabaseUser, *secrets), opts)
+
+
+def _handover(connection: SqlConnection, user: str, former: str, host: str, wanted: Grants) -> list[Step]:
+    """Return the steps that move the former account's objects. Raises GaleraError if one would then fail."""
+    if stored_password(connection, user, former) is not None:
+        had = _grants(connection, user, former)
+        keep_objects_working(connection, f"{user}@{former}", had, beyond(had, wanted), wanted)
+    return plan_handover(connection, user, former, host)
 
 
 def _set_grants(

@@ -69,6 +69,14 @@ def test_other_objects_do_not(
     assert not provider.diff("app@%", provider.read("app@%", user(new)).outs or {}, user(new)).changes
 
 
+def test_a_new_host_does_not_get_a_trigger_without_its_privilege(maria: FakeMaria) -> None:
+    DatabaseUserProvider().create(user(ALL))
+    maria.objects["trigger"] = [("app@%", "my_shop", "o", "t")]
+    with pytest.raises(GaleraError, match=r"trigger `my_shop`.`o`.*\[SELECT, TRIGGER\]"):
+        DatabaseUserProvider().create(user(LIST) | {"host": "10.%", "former_host": "%"})
+    assert [*maria.grants] == [KEY]
+
+
 def test_a_privilege_that_stays_is_never_revoked(maria: FakeMaria) -> None:
     DatabaseUserProvider().create(user(ALL))
     maria.log.clear()
