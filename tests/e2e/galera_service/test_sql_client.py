@@ -66,6 +66,7 @@ CREATE TABLE `t` (
   `n` varchar(9) COLLATE utf8mb4_0900_bin
 ) ENGINE=MyISAM COLLATE=utf8mb4_0900_ai_ci;
 INSERT INTO `t` VALUES (@@sql_log_bin);
+-- Dump completed
 """
 
 

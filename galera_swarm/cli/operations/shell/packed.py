@@ -1,4 +1,4 @@
-"""Reads the input of `galera-swarm sql`, which may be compressed like an init script."""
+"""Reads the input of `galera-swarm sql`, which may be compressed or truncated like an init script."""
 
 import io
 import shutil
@@ -12,10 +12,26 @@ from galera_swarm.cli.operations.errors import OperationError
 
 #: The program for each format, by the format's first bytes.
 _PROGRAMS = {b"\x1f\x8b": "gzip", b"\xfd7": "xz", b"(\xb5": "zstd"}
+#: How a dump's header and its last line begin. A dump without comments has neither.
+_HEADERS, _LAST_LINE = (b"-- MySQL dump ", b"-- MariaDB dump "), b"-- Dump completed"
 
 
 def unpacked(source: io.BufferedReader) -> Iterator[bytes]:
     """Yield the lines, decompressed if need be. Raises OperationError, also for data that is cut short."""
+    is_in_dump = False
+    for line in _lines(source):
+        is_in_dump = not line.startswith(_LAST_LINE) if is_in_dump else line.startswith(_HEADERS)
+        if line.endswith(b"\n") or not is_in_dump:  # half a statement may be valid SQL
+            yield line
+    if is_in_dump:
+        message = (
+            'the input is a truncated dump, without the last line "-- Dump completed", so only a part is'
+            " loaded; repeat the dump, or end it with that line if you have edited it"
+        )
+        raise OperationError(message)
+
+
+def _lines(source: io.BufferedReader) -> Iterator[bytes]:
     program = _PROGRAMS.get(source.peek(2)[:2])
     if program is None:
         yield from source
