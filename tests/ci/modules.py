@@ -179,7 +179,7 @@ MODULES = (
     Module("galera_service/backup_uploads", 3, 32, _AGENT),
     Module("galera_service/backup_continuity", 11, 29, _AGENT),
     Module("galera_service/backup_degraded", 8, 34, f"services/backup/ {_FAKE_CLOCKS}"),
-    Module("galera_service/clock_jumps", 7, 38, "services/backup/backup_agent/clocks.py"),
+    Module("galera_service/clock_jumps", 7, 30, "services/backup/backup_agent/clocks.py"),
     Module(
         "galera_service/backup_exact",
         12,
@@ -497,7 +497,7 @@ MODULES = (
     Module("rejoin_existing", 11, 40, "operations/repair/rejoin.py"),
     Module("rejoin_disk", 1, 34, "components/host/shell/reset.sh components/host/shell/survey.sh"),
     Module("server_checks", 6, 34, "client/server_ components/host/shell/survey.sh operations/doctor/"),
-    Module("aged", 8, 30, "providers/swarm/node_certificates.py operations/repair/certificates.py"),
+    Module("aged", 8, 38, "providers/swarm/node_certificates.py operations/repair/certificates.py"),
     Module("power_cut", 2, 11, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
     Module(
         "new_repository", 6, 19, "components/backup/ components/swarm_service.py components/service_spec.py"
