@@ -164,7 +164,7 @@ MODULES = (
         "galera_service/client_address",
         4,
         14,
-        f"{_CLIENT_ADDRESS} {_supervisor('health_port', 'routes')}",
+        f"{_CLIENT_ADDRESS} {_supervisor('health_', 'routes')}",
     ),
     Module(
         "galera_service/logs",

@@ -1,22 +1,23 @@
 """Starts the supervisor. services/galera/entrypoint runs this, and kills the member if it dies or hangs.
 
-The main thread answers the health port and asks the other members. Whatever can block has its own thread.
+The main thread answers the health port, and sends the heartbeat. Whatever can block has its own thread.
 """
 
 import asyncio
 import os
 import signal
+import socket
 import threading
 import traceback
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
-from typing import Any, NoReturn
+from functools import partial
+from typing import NoReturn
 
-from galera_swarm.services.supervisor import health_port
+from galera_swarm.services.supervisor.health import PORT
+from galera_swarm.services.supervisor.health_client import ask
+from galera_swarm.services.supervisor.health_port import HealthPort
 from galera_swarm.services.supervisor.log import ErrorLog, say
 from galera_swarm.services.supervisor.role import SOON, WriterRole
-from galera_swarm.services.supervisor.rules import Question
 from galera_swarm.services.supervisor.settings import Paths, SettingsError, read_settings, require_member
 from galera_swarm.services.supervisor.state import State
 from galera_swarm.services.supervisor.wiring import container, life, routing, watch
@@ -66,13 +67,15 @@ async def supervise(parts: Parts) -> None:
         return member.lifecycle.run()
 
     headers = {"Member": state.name, "Segment": parts.settings.segment}
-    async with await health_port.listen(
-        router.routes.answer, {name: text for name, text in headers.items() if text}
-    ):
-        (heartbeat := Heartbeat()).beat()
-        _in_thread(await_stop, parts)
-        _in_thread(live, parts)
-        await _keep_role(router.role, state, heartbeat)
+    listener = socket.create_server(("", PORT))
+    HealthPort(listener, router.routes.answer, {name: text for name, text in headers.items() if text})
+    (heartbeat := Heartbeat()).beat()
+    _in_thread(await_stop, parts)
+    _in_thread(live, parts)
+    _in_thread(partial(_keep_role, router.role, state, heartbeat), parts)
+    while True:
+        await asyncio.sleep(_HEARTBEAT_SECONDS)
+        heartbeat.beat()
 
 
 class Heartbeat:
@@ -85,39 +88,25 @@ class Heartbeat:
         self.since_turn += 1
         if self.since_turn <= _BEATS_WITHOUT_TURN:
             os.write(_TO_ENTRYPOINT, b"\n")
-        asyncio.get_running_loop().call_later(_HEARTBEAT_SECONDS, self.beat)
 
 
-async def _keep_role(role: WriterRole, state: State, heartbeat: Heartbeat) -> None:
-    loop, news, errors = asyncio.get_running_loop(), asyncio.Event(), ErrorLog("choose the writer")
-    state.wake_role = lambda: loop.call_soon_threadsafe(news.set)
-    with ThreadPoolExecutor(1) as worker:
-        while True:
-            heartbeat.since_turn = 0
-            news.clear()
-            pause = SOON
-            try:
-                member = state.observe()
-                questions = role.questions(member)
-                statuses = await _ask_all(questions, unless=news) if questions is not None else None
-                if not news.is_set():
-                    pause = await loop.run_in_executor(worker, role.act, member, statuses)
-            except Exception as exc:  # noqa: BLE001 -- a failed turn must not end the health answers
-                errors.failed(exc)
-            with suppress(TimeoutError):
-                await asyncio.wait_for(news.wait(), pause)
-
-
-async def _ask_all(questions: list[Question], unless: asyncio.Event) -> dict[Question, int]:
-    """A dead member is not waited for once it has left the view."""
-    if not questions:
-        return {}
-    asked = asyncio.gather(*map(health_port.ask, questions))
-    outdated = asyncio.ensure_future(unless.wait())
-    either: list[asyncio.Future[Any]] = [asked, outdated]
-    await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
-    outdated.cancel()
-    return dict(zip(questions, asked.result(), strict=True)) if asked.done() else {}
+def _keep_role(role: WriterRole, state: State, heartbeat: Heartbeat) -> NoReturn:
+    """News ends a turn early, so a dead member is not waited for once it has left the view."""
+    news, errors = threading.Event(), ErrorLog("choose the writer")
+    state.wake_role = news.set
+    while True:
+        heartbeat.since_turn = 0
+        news.clear()
+        pause = SOON
+        try:
+            member = state.observe()
+            questions = role.questions(member)
+            statuses = ask(questions, unless=news) if questions is not None else None
+            if not news.is_set():
+                pause = role.act(member, statuses)
+        except Exception as exc:  # noqa: BLE001 -- the next turn tries again
+            errors.failed(exc)
+        news.wait(pause)
 
 
 def main() -> None:

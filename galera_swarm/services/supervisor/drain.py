@@ -3,7 +3,6 @@
 Each step has a timeout, so that the member always goes on.
 """
 
-import asyncio
 import threading
 import time
 from collections.abc import Callable
@@ -15,8 +14,8 @@ from galera_swarm.services.agent_common.waiting import wait_for
 from galera_swarm.services.supervisor import sessions
 from galera_swarm.services.supervisor.balancers import Balancers
 from galera_swarm.services.supervisor.events import hand_over_events
-from galera_swarm.services.supervisor.health import ANY, READER, WRITER
-from galera_swarm.services.supervisor.health_port import ask
+from galera_swarm.services.supervisor.health import READER, WRITER
+from galera_swarm.services.supervisor.health_client import ask_health
 from galera_swarm.services.supervisor.log import ErrorLog, say
 from galera_swarm.services.supervisor.member import Drain
 from galera_swarm.services.supervisor.role import WriterRole
@@ -102,7 +101,7 @@ class Drains:
         member = self.state.observe()
         if self.role.is_writer or member.drain or not self.balancers.seek_writer():
             return
-        if any(asyncio.run(ask((address, ANY))) == 200 for address in member.view.others):
+        if 200 in ask_health(member.view.others):
             say("Draining client connections before a backup")
             self.state.drain = Drain.READERS
             self.close_readers()

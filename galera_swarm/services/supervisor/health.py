@@ -9,6 +9,7 @@
 
 from galera_swarm.services.supervisor.member import Drain, Health, Member
 
+PORT = 9200
 #: May clients connect at all? Is this the writer? Is this a member for the reader port?
 ANY, WRITER, READER = "/", "/writer", "/reader"
 SERVING = (200, 203)

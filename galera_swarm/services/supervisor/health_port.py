@@ -1,22 +1,17 @@
-"""Speaks HTTP on port 9200, with load balancers and other members.
+"""Serves HTTP on the health port, to load balancers and other members.
 
-One thread serves all requests, so the answers go on while the member can start no process or thread.
+One thread serves all requests, so the answers go on while the member can start no process or thread. These
+requests are most of an idle member's work, and asyncio's streams would triple their cost.
 """
 
 import asyncio
-import os
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import closing, suppress
+import socket
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from http import HTTPStatus
 
-from galera_swarm.services.supervisor.health import ANY
-from galera_swarm.services.supervisor.rules import RESERVATION, SILENT, UNREACHABLE, Question
-
-PORT = 9200
-#: A peer in another datacenter gets this much more time.
-EXTRA_SECONDS = int(os.environ.get("GALERA_EXTRA_ANSWER_SECONDS", "0"))
-_REQUEST_SECONDS = 30
+_REQUEST_SECONDS, _REQUEST_BYTES = 30, 8192
 
 
 @dataclass(frozen=True)
@@ -28,22 +23,62 @@ class Request:
     headers: Mapping[str, str] = field(default_factory=dict)
 
 
-async def listen(
-    answer: Callable[[Request], Awaitable[tuple[int, str]]], headers: Mapping[str, str], port: int = PORT
-) -> asyncio.Server:
-    """Start to serve. `answer` returns a status and a text. headers: those of every response."""
-    common = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+class HealthPort:
+    """Serves on the running loop. answer: returns a status and a text. headers: those of every response."""
 
-    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with closing(writer), suppress(OSError, EOFError, asyncio.LimitOverrunError):
-            async with asyncio.timeout(_REQUEST_SECONDS):
-                head = await reader.readuntil(b"\r\n\r\n")
-                status, text = await answer(_parse(writer.get_extra_info("peername")[0], head))
-            body = f"{text}\n".encode()
-            start = f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\n{common}Content-Type: text/plain\r\n"
-            writer.write(f"{start}Connection: close\r\nContent-Length: {len(body)}\r\n\r\n".encode() + body)
+    def __init__(
+        self,
+        listener: socket.socket,
+        answer: Callable[[Request], Awaitable[tuple[int, str]]],
+        headers: Mapping[str, str],
+    ) -> None:
+        self._listener, self._answer, self._loop = listener, answer, asyncio.get_running_loop()
+        self._headers = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+        self._serving: set[asyncio.Task[None]] = set()  # The loop does not keep its tasks alive.
+        listener.setblocking(False)
+        # The thread then wakes once for a connection and its request.
+        listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, 1)
+        self._listen()
 
-    return await asyncio.start_server(serve, "0.0.0.0", port, limit=8192)  # noqa: S104 -- a container's
+    def _listen(self) -> None:
+        self._loop.add_reader(self._listener, self._accept)
+
+    def _accept(self) -> None:
+        try:
+            connection, (address, _) = self._listener.accept()
+        except OSError:  # Without file descriptors, the loop would spin.
+            self._loop.remove_reader(self._listener)
+            self._loop.call_later(0.1, self._listen)
+        else:
+            self._serving.add(self._loop.create_task(self._serve(connection, address)))
+
+    async def _serve(self, connection: socket.socket, address: str) -> None:
+        try:
+            with connection, suppress(OSError):
+                connection.setblocking(False)
+                async with asyncio.timeout(_REQUEST_SECONDS):
+                    if head := await self._read_head(connection):
+                        reply = await self._answer(_parse(address, head))
+                        await self._loop.sock_sendall(connection, self._response(*reply))
+        finally:
+            self._serving.discard(asyncio.current_task())
+
+    async def _read_head(self, connection: socket.socket) -> bytes:
+        """Return nothing if it is incomplete or too long."""
+        head = b""
+        while b"\r\n\r\n" not in head:
+            more = await self._loop.sock_recv(connection, _REQUEST_BYTES)
+            head += more
+            if not more or len(head) > _REQUEST_BYTES:
+                return b""
+        return head
+
+    def _response(self, status: int, text: str) -> bytes:
+        body = f"{text}\n".encode()
+        start = (
+            f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\n{self._headers}Content-Type: text/plain\r\n"
+        )
+        return f"{start}Connection: close\r\nContent-Length: {len(body)}\r\n\r\n".encode() + body
 
 
 def _parse(address: str, head: bytes) -> Request:
@@ -51,34 +86,3 @@ def _parse(address: str, head: bytes) -> Request:
     fields = (line.partition(":") for line in lines)
     path = first.partition(" ")[2].partition(" ")[0]
     return Request(address, path, {name.lower(): value.strip() for name, _, value in fields})
-
-
-async def ask(question: Question, port: int = PORT) -> int:
-    """Return another member's status, UNREACHABLE or SILENT.
-
-    No member can become the writer without every answer about reservations, so those get longer.
-    """
-    address, path = question
-    try:
-        async with asyncio.timeout(0.5 + EXTRA_SECONDS):
-            reader, writer = await asyncio.open_connection(address, port)
-    except OSError:
-        return UNREACHABLE
-    with closing(writer):
-        try:
-            async with asyncio.timeout((3 if path == RESERVATION else 1) + EXTRA_SECONDS):
-                writer.write(f"GET {path} HTTP/1.1\r\nHost: member\r\n\r\n".encode())
-                return int((await reader.readline()).partition(b" ")[2][:3])
-        except (TimeoutError, ValueError):
-            return SILENT
-        except OSError:
-            return UNREACHABLE
-
-
-def ask_health(addresses: Sequence[str]) -> list[int]:
-    """Return the statuses of these members' health checks. This blocks, so it is not for the main thread."""
-
-    async def ask_each() -> list[int]:
-        return await asyncio.gather(*(ask((address, ANY)) for address in addresses))
-
-    return asyncio.run(ask_each())

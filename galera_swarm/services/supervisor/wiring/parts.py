@@ -16,7 +16,7 @@ from galera_swarm.services.supervisor.exchange.addresses import Addresses
 from galera_swarm.services.supervisor.exchange.peers import Peers
 from galera_swarm.services.supervisor.exchange.protocol import Exchange
 from galera_swarm.services.supervisor.flavors.base import Flavor
-from galera_swarm.services.supervisor.health_port import EXTRA_SECONDS
+from galera_swarm.services.supervisor.health_client import EXTRA_SECONDS
 from galera_swarm.services.supervisor.run_files import RunFiles
 from galera_swarm.services.supervisor.state import State
 from galera_swarm.services.supervisor.volume import Volume, disk_usage

@@ -35,7 +35,7 @@ class Router:
 
 
 def start(parts: Parts) -> Router:
-    """The role's turns and the health port are left to the main thread."""
+    """The role's turns and the health port are left to the caller."""
     state, logins, has_single_writer = parts.state, parts.logins, parts.settings.has_single_writer
     options = parts.paths.user_options.read_bytes() if parts.paths.user_options.exists() else b""
     policy = Policy(

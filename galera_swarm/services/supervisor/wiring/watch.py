@@ -9,7 +9,7 @@ from functools import partial
 from galera_swarm.services.supervisor import slow_log, sql
 from galera_swarm.services.supervisor.eviction.lifelines import Lifelines
 from galera_swarm.services.supervisor.flavors.options import provider_options
-from galera_swarm.services.supervisor.health_port import ask_health
+from galera_swarm.services.supervisor.health_client import ask_health
 from galera_swarm.services.supervisor.kernel import Kernel
 from galera_swarm.services.supervisor.memory_guard import GuardSession, MemoryGuard
 from galera_swarm.services.supervisor.memory_readings import MemoryReadings

@@ -10,7 +10,7 @@ import pytest
 from galera_swarm.services.supervisor import drain
 from galera_swarm.services.supervisor.drain import Drains
 from galera_swarm.services.supervisor.member import Drain
-from galera_swarm.services.supervisor.rules import Question, Stage
+from galera_swarm.services.supervisor.rules import Stage
 from tests.unit.services.supervisor.fakes import (
     BALANCER,
     FakeMember,
@@ -35,7 +35,7 @@ class Drained:
         monkeypatch.setattr(time, "monotonic", member.balancers_clock)
         monkeypatch.setattr(drain, "wait_for", self._wait_for)
         monkeypatch.setattr(drain, "close_between_transactions", self._close)
-        monkeypatch.setattr(drain, "ask", self._ask)
+        monkeypatch.setattr(drain, "ask_health", lambda addresses: [self.others for _ in addresses])
 
     def check(self) -> str:
         return "/".join(self.member.answer(path)[:3] for path in ("/", "/writer"))
@@ -53,9 +53,6 @@ class Drained:
         self.steps.append("closes soon" if is_urgent else "closes")
         self.conditions.append(condition)
         self.member.role.act(self.member.state.observe(), None)
-
-    async def _ask(self, _: Question) -> int:
-        return self.others
 
     def stop(self) -> list[str]:
         self.drains.drain_for_stop()

@@ -1,13 +1,12 @@
 """The loop around the writer role, and what it reads from the user's options."""
 
-import asyncio
 import os
+import threading
 from pathlib import Path
 
 import pytest
 
 from galera_swarm.services.supervisor import __main__ as main
-from galera_swarm.services.supervisor import health_port
 from galera_swarm.services.supervisor.rules import Question
 from galera_swarm.services.supervisor.wiring import routing
 from tests.unit.services.supervisor.fakes import (
@@ -25,40 +24,33 @@ def test_the_users_value_of_sync_wait_is_found(line: str, *, is_set: bool) -> No
 
 
 def test_a_dead_writer_is_not_waited_for_once_it_has_left_the_view(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     member = FakeMember(tmp_path, is_enforced=True)
 
-    async def ask(question: Question) -> int:
-        if question[0] == "old":
+    def ask(questions: list[Question], unless: threading.Event) -> dict[Question, int]:
+        if member.role.is_writer:
+            raise KeyboardInterrupt
+        if any(address == "old" for address, _ in questions):
             member.note(view_now=f"history {VIEW.partition(',')[2]}", notified=notified("synced yes"))
-            await asyncio.Event().wait()
-        return 202
+            assert unless.is_set()
+            return {}
+        return dict.fromkeys(questions, 202)
 
-    async def run() -> None:
-        loop, claims = asyncio.get_running_loop(), asyncio.Event()
-        member.server.on_catch_up = lambda: loop.call_soon_threadsafe(claims.set)
-        role = asyncio.create_task(main._keep_role(member.role, member.state, main.Heartbeat()))
-        await asyncio.wait_for(claims.wait(), 20)
-        role.cancel()
-
-    monkeypatch.setattr(health_port, "ask", ask)
-    asyncio.run(run())
-    assert member.role.is_writer
+    monkeypatch.setattr(main, "ask", ask)
+    with pytest.raises(KeyboardInterrupt):
+        main._keep_role(member.role, member.state, main.Heartbeat())
+    assert "Cannot choose the writer" not in capfd.readouterr().out
 
 
 def test_the_heartbeat_ends_while_the_role_takes_no_turn(monkeypatch: pytest.MonkeyPatch) -> None:
     reading, writing = os.pipe()
     monkeypatch.setattr(main, "_TO_ENTRYPOINT", writing)
-
-    async def run() -> None:
-        heartbeat = main.Heartbeat()
-        for _ in range(30):
-            heartbeat.beat()
-        heartbeat.since_turn = 0
+    heartbeat = main.Heartbeat()
+    for _ in range(30):
         heartbeat.beat()
-
-    asyncio.run(run())
+    heartbeat.since_turn = 0
+    heartbeat.beat()
     os.close(writing)
     with open(reading, "rb") as beats:
         assert beats.read() == b"\n" * 21
