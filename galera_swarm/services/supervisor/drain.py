@@ -23,6 +23,8 @@ from galera_swarm.services.supervisor.sessions import CLIENTS, close_between_tra
 from galera_swarm.services.supervisor.sql import Session, SqlError
 from galera_swarm.services.supervisor.state import State
 
+#: While a backup agent needs the member, it keeps writing the time to the first file.
+_REQUEST, _ANSWER = "backup/wish", "backup/aside"
 #: A backup agent that has not repeated its request for this long counts as dead.
 _REQUEST_SECONDS = 60
 _NOT_AGENTS = f"user <> '{AGENT_USER}'"
@@ -82,19 +84,17 @@ class Drains:
         wait_for(lambda: not self.role.has_reserved, 2, every=0.05)
 
     def follow_backup_request(self) -> None:
-        """While the agent needs the member, it keeps writing the time to `wish`. The answer is `aside`."""
-        directory, member = self.state.volume.keep / "backup", self.state.observe()
-        requested = self.state.volume.read("backup/wish")
-        is_drained = (directory / "aside").exists()
-        if member.phase == "primary" and requested and time.time() - int(requested) < _REQUEST_SECONDS:
+        state, volume = self.state, self.state.volume
+        requested, is_drained = volume.read(_REQUEST), volume.has(_ANSWER)
+        if requested and state.phase() == "primary" and time.time() - int(requested) < _REQUEST_SECONDS:
             if not is_drained:
                 self._drain_for_backup()
-                (directory / "aside").touch()
+                (volume.keep / _ANSWER).touch()
         elif is_drained:
-            if member.drain is Drain.READERS and not self._stopping.locked():
-                self.state.drain = Drain.NONE
+            if state.drain is Drain.READERS and not self._stopping.locked():
+                state.drain = Drain.NONE
                 say("Accepting client connections again")
-            (directory / "aside").unlink(missing_ok=True)
+            volume.remove(_ANSWER)
 
     def _drain_for_backup(self) -> None:
         """A backup pauses and loads the member. It still becomes the writer if no other member is left."""

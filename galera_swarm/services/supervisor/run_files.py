@@ -1,5 +1,6 @@
 """The files in memory that other programs read (docs/internals/member-files.md)."""
 
+import os
 import threading
 from contextlib import suppress
 from pathlib import Path
@@ -16,10 +17,10 @@ class RunFiles:
 
     def write(self, name: str, text: str) -> None:
         """Replace a file, which others read at any time. It may hold a password."""
-        draft = self.directory / f"{name}.{threading.get_ident()}"
-        draft.touch(0o600)
-        draft.write_text(text and f"{text}\n", "utf-8")
-        draft.replace(self.directory / name)
+        draft = f"{self.directory}/{name}.{threading.get_ident()}"
+        with open(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
+            file.write((text and f"{text}\n").encode())
+        os.replace(draft, f"{self.directory}/{name}")
 
     def publish(self, name: str, text: str | None) -> None:
         """Write a file, or remove it for None. A failure must not stop a remedy.

@@ -15,14 +15,15 @@ class ProxyTrust:
         self._state, self._balancers, self._connect = state, balancers, connect
         self._run = ""
 
-    def update(self) -> None:
-        """Raises SqlError."""
+    def update(self) -> float | None:
+        """Return a longer pause while no load balancer asks for trust. Raises SqlError."""
         balancers, wanted = self._balancers, self._balancers.authenticated()
         if not wanted and not balancers.trusted:
-            return
+            return 1
         if (run := self._state.running_server()) != self._run:
             self._run, balancers.trusted = run, frozenset()
         if wanted != balancers.trusted and run and self._state.was_primary:
             with closing(self._connect()) as session:
                 session.rows(f"SET GLOBAL proxy_protocol_networks = '{','.join(sorted(wanted))}'")
             balancers.trusted = wanted
+        return None

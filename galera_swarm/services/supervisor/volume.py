@@ -54,7 +54,8 @@ class Volume:
     def lines(self, name: str) -> list[str]:
         """A file that cannot be read counts as missing: a member with a failing disk must still answer."""
         try:
-            return (self.keep / name).read_bytes().decode(errors="replace").split("\n")
+            with open(f"{self.keep}/{name}", "rb", buffering=0) as file:
+                return file.read().decode(errors="replace").split("\n")
         except OSError:
             return [""]
 
@@ -62,7 +63,7 @@ class Volume:
         return self.lines(name)[0]
 
     def has(self, name: str) -> bool:
-        return os.path.exists(self.keep / name)
+        return os.path.exists(f"{self.keep}/{name}")
 
     def write(self, name: str, text: str, *, is_synced: bool = False) -> None:
         """Replace a file atomically."""
@@ -153,6 +154,6 @@ class Volume:
     def read_only_table(self) -> int | None:
         """Return when the table of a standby was created, if it exists."""
         try:
-            return (self.keep / READ_ONLY_TABLE).stat().st_mtime_ns
+            return os.stat(f"{self.keep}/{READ_ONLY_TABLE}").st_mtime_ns
         except FileNotFoundError:
             return None

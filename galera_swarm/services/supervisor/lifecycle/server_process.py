@@ -37,9 +37,11 @@ class LogCopy:
             text, self._offset, self._unshown = self._unshown + new, self._offset + len(new), b""
             return text
 
-    def copy(self) -> None:
+    def copy(self) -> float | None:
+        """While the server logs, return a short pause."""
         with self._showing:
-            show(self._take())
+            show(text := self._take())
+        return 0.25 if text else None
 
     def empty(self) -> None:
         """The server appends, so the log can be truncated in place."""

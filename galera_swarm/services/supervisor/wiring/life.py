@@ -43,7 +43,7 @@ def start(parts: Parts, *, drain: Callable[[], None], stop: Callable[[], object]
     process, bootstrap = ServerProcess(state, log, drain), InitialBootstrap(state, parts.flavor)
     lifecycle = _lifecycle(parts, process, bootstrap)
     watch = ComponentWatch(own=own, peers=peers, process=process, bootstrap=bootstrap, clock=time.monotonic)
-    repeat("copy the server's log", log.copy, 0.25)
+    repeat("copy the server's log", log.copy, 1)
     repeat("follow the component", watch.turn, 1)
     repeat("guard the resources", lifecycle.guard.turn, 1)
     repeat("upgrade the system tables", Upgrade(state, parts.flavor, parts.version).turn, 1)
