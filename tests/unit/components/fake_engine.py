@@ -4,9 +4,9 @@ Dynamic resources are checked and compared by their own providers, taken from wh
 them; everything else by its inputs. A secret stays visible as a `Secret`, an unknown value as `UNKNOWN`.
 """
 
-import threading
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from types import SimpleNamespace
 from typing import Any
 
 import pulumi
@@ -20,37 +20,24 @@ from components.docker_restarts import DockerRestart
 from tests.unit.components import fake_plan
 from tests.unit.components.fake_plan import Operation, RefusedError
 from tests.unit.components.fake_run import ORGANIZATION, PROJECT, run_inside
-from tests.unit.components.fake_wire import Secret, decoded, encoded, marked, opened
+from tests.unit.components.fake_wire import Request, Secret, decoded, encoded, marked, opened, request_of
 from tests.unit.components.fake_world import World
 
 
 @dataclass(frozen=True, kw_only=True)
-class Registration:
-    """One resource as the program declared it, and what the engine made of it.
+class Registration(Request):
+    """A resource, and what the engine made of it.
 
-    inputs: with `Secret` where a value travels as one. checked: plain, after the provider's `check`.
+    checked: the inputs, plain, after the provider's `check`.
     dependencies: URNs that had to be there before it, its parent and its provider among them.
-    property_dependencies: input to the URNs that its value came from.
     """
 
     urn: str
-    type: str
-    name: str
-    parent: str
-    custom: bool
-    inputs: dict[str, Any]
     checked: dict[str, Any]
     outputs: dict[str, Any]
     id: str
-    dependencies: frozenset[str]
-    property_dependencies: dict[str, frozenset[str]]
-    provider: str
-    protect: bool
-    delete_before_replace: bool | None
-    ignore_changes: tuple[str, ...]
-    replacement_trigger: str
     operation: Operation
-    provider_instance: ResourceProvider | None = field(repr=False)
+    provider_instance: ResourceProvider | None = field(repr=False, compare=False)
 
     @property
     def plain(self) -> dict[str, Any]:
@@ -88,7 +75,6 @@ class FakeEngine(mocks.MockMonitor):
         """By server: its checked restart of Docker, and the names of the resources that were done by then."""
         self._before: dict[str, frozenset[str]] = {}
         self._found: set[str] = set()
-        self._lock = threading.Lock()
 
     def __getitem__(self, key: tuple[str, str]) -> Registration:
         """Return the one resource of that type and name."""
@@ -130,23 +116,21 @@ class FakeEngine(mocks.MockMonitor):
     def await_others(self, restart: DockerRestart) -> None:
         self.awaited[restart.server] = (restart, {resource.name for resource in self.registered.values()})
 
-    def RegisterResource(self, request: Any) -> Any:  # noqa: N802 -- the engine's protocol
-        """Declare: check, plan, and answer with the outputs."""
+    def register(self, request: Request) -> Any:
+        """Declare: check, plan, and answer with the URN, the ID and the outputs."""
         urn = self._urn(request.parent, request.type, request.name)
         if request.type == "pulumi:pulumi:Stack":
-            return resource_pb2.RegisterResourceResponse(urn=urn)
+            return SimpleNamespace(urn=urn, id="", outputs={})
         made = self._planned(urn, request)
-        with self._lock:
-            if urn in self.registered:
-                message = f"{urn} is declared twice"
-                raise RefusedError(message)
-            self.registered[urn] = made
-        return resource_pb2.RegisterResourceResponse(urn=urn, id=made.id, object=encoded(made.outputs))
+        if urn in self.registered:
+            message = f"{urn} is declared twice"
+            raise RefusedError(message)
+        self.registered[urn] = made
+        return made
 
-    def Invoke(self, request: Any) -> Any:  # noqa: N802
+    def state(self, stack_name: str) -> dict[str, Any]:
         """Answer the program's query for its own state with what the last run left there."""
-        assert request.tok == "pulumi:pulumi:readStackResourceOutputs", request.tok
-        assert request.args["stackName"] == f"{ORGANIZATION}/{PROJECT}/{self.stack}"
+        assert stack_name == f"{ORGANIZATION}/{PROJECT}/{self.stack}"
         known = self.previous.registered if self.previous else {}
         shown = self.previous.shown if self.previous else {}
         state = {
@@ -156,15 +140,24 @@ class FakeEngine(mocks.MockMonitor):
         if self.previous:
             root = "pulumi:pulumi:Stack"
             state[self._urn("", root, self.stack)] = {"type": root, "outputs": self.previous.outputs}
+        return state
+
+    def show(self, urn: str, outputs: dict[str, Any]) -> None:
+        """Note what a component gives out."""
+        self.shown["" if urn.split("::")[2] == "pulumi:pulumi:Stack" else urn] = outputs
+
+    def RegisterResource(self, request: Any) -> Any:  # noqa: N802 -- the engine's protocol
+        made = self.register(request_of(request))
+        return resource_pb2.RegisterResourceResponse(urn=made.urn, id=made.id, object=encoded(made.outputs))
+
+    def Invoke(self, request: Any) -> Any:  # noqa: N802
+        assert request.tok == "pulumi:pulumi:readStackResourceOutputs", request.tok
         answer = resource_pb2.ResourceInvokeResponse()
-        getattr(answer, "return").CopyFrom(encoded({"outputs": state}))
+        getattr(answer, "return").CopyFrom(encoded({"outputs": self.state(request.args["stackName"])}))
         return answer
 
     def RegisterResourceOutputs(self, request: Any) -> Any:  # noqa: N802
-        """Note what a component gives out."""
-        is_stack = request.urn.split("::")[2] == "pulumi:pulumi:Stack"
-        with self._lock:
-            self.shown["" if is_stack else request.urn] = decoded(request.outputs)
+        self.show(request.urn, decoded(request.outputs))
         return empty_pb2.Empty()
 
     def _urn(self, parent: str, type_: str, name: str) -> str:
@@ -172,11 +165,11 @@ class FakeEngine(mocks.MockMonitor):
         within = "" if chain in ("", "pulumi:pulumi:Stack") else f"{chain}$"
         return f"urn:pulumi:{self.stack}::{PROJECT}::{within}{type_}::{name}"
 
-    def _prior(self, urn: str, request: Any) -> Registration | None:
+    def _prior(self, urn: str, request: Request) -> Registration | None:
         """Return what the last run left of it, under its URN or one that it had before."""
         former = [
-            self._urn(alias.spec.parentUrn or request.parent, request.type, alias.spec.name or request.name)
-            for alias in request.aliases
+            self._urn(parent or request.parent, request.type, name or request.name)
+            for parent, name in request.aliases
         ]
         known = self.previous.registered if self.previous else {}
         found = next((candidate for candidate in (urn, *former) if candidate in known), None)
@@ -185,17 +178,16 @@ class FakeEngine(mocks.MockMonitor):
         self._found.add(found)
         return known[found]
 
-    def _planned(self, urn: str, request: Any) -> Registration:
-        inputs = decoded(request.object)
+    def _planned(self, urn: str, request: Request) -> Registration:
+        inputs = request.inputs
         prior = self._prior(urn, request)
         provider = fake_plan.provider(inputs)
-        ignored = tuple(request.ignoreChanges)
         operation: Operation = "same"
         if prior and self.targets is not None and request.type not in self.targets:
             checked = prior.checked
         else:
             checked = fake_plan.checked(provider, prior, opened(inputs), urn)
-            operation = fake_plan.operation(provider, prior, checked, request.type, ignored)
+            operation = fake_plan.operation(provider, prior, checked, request.type, request.ignore_changes)
             if operation == "same" and request.type in self.differing:
                 operation = "update"
         if operation == "update":
@@ -203,37 +195,23 @@ class FakeEngine(mocks.MockMonitor):
             hook_args = pulumi.ResourceHookArgs(
                 urn, prior.id, request.name, request.type, new_inputs=checked, old_inputs=prior.checked
             )
-            for hook in request.hooks.before_update:
+            for hook in request.before_update:
                 self.hooks[hook](hook_args)
-        names = set(request.additionalSecretOutputs)
-        secrets = {**dict.fromkeys(names, Secret(None)), **inputs}
+        secrets = {**dict.fromkeys(request.secret_outputs, Secret(None)), **inputs}
         outputs, id_ = self._outcome(request, checked, prior, operation)
-        edges = {*request.dependencies, request.parent, request.provider.rpartition("::")[0]}
+        edges = (request.dependencies | {request.parent, request.provider}) - {""}
         return Registration(
+            **vars(request) | {"dependencies": edges},
             urn=urn,
-            type=request.type,
-            name=request.name,
-            parent=request.parent,
-            custom=request.custom,
-            inputs=inputs,
             checked=checked,
             outputs=marked(outputs, secrets),
             id=id_,
-            dependencies=frozenset(edges - {""}),
-            property_dependencies={
-                key: frozenset(value.urns) for key, value in request.propertyDependencies.items()
-            },
-            provider=request.provider.rpartition("::")[0],
-            protect=request.protect,
-            delete_before_replace=request.deleteBeforeReplace if request.deleteBeforeReplaceDefined else None,
-            ignore_changes=ignored,
-            replacement_trigger=request.replacement_trigger.string_value,
             operation=operation,
             provider_instance=provider,
         )
 
     def _outcome(
-        self, request: Any, checked: Mapping[str, Any], prior: Registration | None, operation: Operation
+        self, request: Request, checked: Mapping[str, Any], prior: Registration | None, operation: Operation
     ) -> tuple[dict[str, Any], str]:
         """Return a resource's outputs and ID.
 

@@ -3,14 +3,12 @@
 import base64
 from collections.abc import Mapping
 from functools import cache
-from typing import Any, Literal, NoReturn, Protocol
+from typing import Any, Literal, Protocol
 from unittest import mock
 
 import dill
 from pulumi.dynamic import DiffResult, ResourceProvider
 
-from providers.galera import local_tables
-from providers.ssh import UnreachableError
 from tests.unit.components.fake_wire import opened
 
 Operation = Literal["create", "same", "update", "replace"]
@@ -78,16 +76,10 @@ def operation(
             return "replace"
         return "update" if differing else "same"
     olds = opened(prior.outputs)
-    with mock.patch.object(local_tables, "connect", _unreachable):
-        found: DiffResult = provider.diff(prior.id, olds, dict(new))
+    found: DiffResult = provider.diff(prior.id, olds, dict(new))
     if found.replaces:
         return "replace"
     return "update" if (differing if found.changes is None else found.changes) else "same"
-
-
-def _unreachable(*_server: Any, **_how: Any) -> NoReturn:
-    message = "it is a fake"
-    raise UnreachableError(message)
 
 
 _REPLACING: Mapping[str, set[str]] = {

@@ -1,9 +1,8 @@
 """The program, run inside the SDK in this process, as fast as the SDK can.
 
 What the SDK does for the sake of a real engine on the other end of a wire is cut short: no thread for each
-call, no stack trace with each resource, no debug log, one pickling of each provider's class, one look at its
-types, one wait for all that is outstanding in place of one for each, no search for unknown values where there
-are none, nor for a circle of dependencies where nothing leads back, and outputs made as `fake_outputs` does.
+call, one pickling of each provider's class, one wait for all that is outstanding in place of one for each, no
+search for unknown values where there are none, and what `fake_outputs` and `fake_registration` do.
 """
 
 import asyncio
@@ -14,26 +13,26 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
 from functools import cache
-from types import SimpleNamespace
-from typing import Any, Protocol
+from typing import Any, NoReturn, Protocol
 from unittest import mock
 
 import pulumi
-from pulumi import _types, log, output, resource_hooks
+from pulumi import _types, output, resource_hooks
 from pulumi.dynamic import ResourceProvider, dynamic
 from pulumi.dynamic.dynamic import serialize_provider
-from pulumi.runtime import mocks, resource, rpc, rpc_manager, stack
-from pulumi.runtime.proto import source_pb2
+from pulumi.runtime import mocks, rpc, stack
 from pulumi.runtime.settings import SETTINGS, _get_rpc_manager, configure, set_root_resource
 from pulumi.runtime.stack import run_in_stack
 
 from components.docker_restarts import DockerRestart
-from tests.unit.components import fake_outputs
+from providers.galera import local_tables
+from providers.ssh import UnreachableError
+from tests.unit.components import fake_outputs, fake_registration
 
 PROJECT, ORGANIZATION = "galera-swarm", "organization"
 
 
-class Monitor(Protocol):
+class Monitor(fake_registration.Engine, Protocol):
     """The resource monitor that the program calls. hooks: the program's resource hooks, by name."""
 
     hooks: dict[str, pulumi.ResourceHook]
@@ -77,11 +76,19 @@ def run_inside(program: Callable[[], None], monitor: Monitor, stack_name: str, *
         _pickler_as_it_was(),
         _no_collection(),
         mock.patch.dict("os.environ", GALERA_SWARM_SUPERVISED="1"),  # no SSH to fake servers for their lock
-        _shortened(outstanding, preview=preview),
+        mock.patch.object(local_tables, "connect", _unreachable),
+        mock.patch.object(stack, "wait_for_rpcs", _wait_for_all),
+        mock.patch.object(dynamic, "serialize_provider", _pickled),
+        shortened(monitor, outstanding),
         mock.patch.object(resource_hooks, "register_resource_hook", register),
         mock.patch.object(DockerRestart, "await_others", lambda restart, _: monitor.await_others(restart)),
     ):
         contextvars.copy_context().run(inside)
+
+
+def _unreachable(*_server: Any, **_how: Any) -> NoReturn:
+    message = "it is a fake"
+    raise UnreachableError(message)
 
 
 class _Loop(asyncio.SelectorEventLoop):
@@ -91,6 +98,7 @@ class _Loop(asyncio.SelectorEventLoop):
     """
 
     _ready: deque[Any]
+    _scheduled: list[asyncio.TimerHandle]
 
     def call_soon(  # type: ignore[override]
         self, callback: Callable[..., Any], *args: Any, context: contextvars.Context | None = None
@@ -99,6 +107,7 @@ class _Loop(asyncio.SelectorEventLoop):
 
     def _run_once(self) -> None:
         if not self._ready:
+            assert self._scheduled, "the resources that are left wait for each other"
             super()._run_once()  # type: ignore[misc]
         for _ in range(len(self._ready)):
             due = self._ready.popleft()
@@ -118,24 +127,23 @@ class _Loop(asyncio.SelectorEventLoop):
 
 
 @contextmanager
-def _shortened(outstanding: set[asyncio.Future[Any]], *, preview: bool) -> Iterator[None]:
+def shortened(monitor: Monitor, outstanding: set[asyncio.Future[Any]]) -> Iterator[None]:
+    """Put the short cuts in place during the block."""
+
     def track(made: pulumi.Output[Any]) -> None:
         outstanding.add(made._data)
 
+    def untrack(made: pulumi.Output[Any]) -> None:
+        outstanding.discard(made._data)
+
     with (
-        mock.patch.object(resource, "_get_stack_trace", source_pb2.StackTrace),
-        mock.patch.object(stack, "wait_for_rpcs", _wait_for_all),
-        mock.patch.object(dynamic, "serialize_provider", _pickled),
-        mock.patch.object(_types, "resource_types", _types_of),
-        mock.patch.object(log, "debug", _unheard),
-        mock.patch.object(resource, "traceback", _NO_TRACEBACK),
-        mock.patch.object(rpc_manager, "traceback", _NO_TRACEBACK),
-        mock.patch.object(_types, "resource_pulumi_to_py_names", _names_of),
         mock.patch.object(_types, "unwrap_type", _unwrapped),
-        mock.patch.object(rpc, "declare_dependency", _declared),
         mock.patch.object(pulumi.Output, "_track", track),
+        mock.patch.object(pulumi.Output, "_untrack", untrack),
+        mock.patch.object(pulumi.ResourceOptions, "_copy", _copied),
         fake_outputs.in_place(),
-        nullcontext() if preview else _all_is_known(),
+        fake_registration.straight_to(monitor),
+        nullcontext() if monitor.preview else _all_is_known(),
     ):
         yield
 
@@ -154,29 +162,13 @@ def _contains_none(_value: Any) -> bool:
     return False
 
 
-def _unheard(*_words: Any) -> None:
-    """Discard the debug log."""
-
-
-#: After a refusal, the SDK would format a traceback for the debug log of each resource that depends on it.
-_NO_TRACEBACK = SimpleNamespace(format_exc=str)
-_types_of = cache(_types.resource_types)
-_names_of = cache(_types.resource_pulumi_to_py_names)
 _unwrapped = cache(_types.unwrap_type)
 
 
-def _declared(of: pulumi.Resource, on: pulumi.Resource) -> bool:
-    """Record a dependency, unless it closes a cycle. The search starts at `of`, which few depend on yet."""
-    dependents = vars(on).setdefault("_dependents", set())
-    if of not in dependents:
-        seen, reached = set(), {of}
-        while reached:
-            seen |= reached
-            reached = set().union(*(vars(each).get("_dependents", ()) for each in reached)) - seen
-        if on in seen:
-            return False
-        dependents.add(of)
-    return True
+def _copied(options: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
+    copy = object.__new__(type(options))
+    copy.__dict__ = vars(options).copy()
+    return copy
 
 
 def _pickled(provider: ResourceProvider) -> str:

@@ -8,7 +8,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from google.protobuf import struct_pb2
+from pulumi.output import Unknown
+from pulumi.runtime import is_dry_run
+from pulumi.runtime.rpc import UNKNOWN
 
+PLAIN = frozenset((str, int, float, bool, type(None)))
 _SIGNATURE = "4dabf18193072939515e22adb298388d"
 _SECRET_SIGNATURE = "1b47061264138c4ac30d75fd1eb44270"
 
@@ -20,15 +24,96 @@ class Secret:
     value: Any
 
 
+@dataclass(frozen=True, kw_only=True)
+class Request:
+    """One resource as the program declared it.
+
+    inputs: with `Secret` where a value travels as one. aliases: its former parents and names, if others.
+    property_dependencies: input to the URNs that its value came from. before_update: names of hooks.
+    """
+
+    type: str
+    name: str
+    parent: str
+    custom: bool
+    inputs: dict[str, Any]
+    dependencies: frozenset[str]
+    property_dependencies: dict[str, frozenset[str]]
+    provider: str
+    protect: bool
+    delete_before_replace: bool | None
+    ignore_changes: tuple[str, ...]
+    replacement_trigger: str
+    secret_outputs: tuple[str, ...]
+    aliases: tuple[tuple[str, str], ...]
+    before_update: tuple[str, ...]
+
+
+def request_of(message: Any) -> Request:
+    """Read the SDK's `RegisterResourceRequest`."""
+    return Request(
+        type=message.type,
+        name=message.name,
+        parent=message.parent,
+        custom=message.custom,
+        inputs=decoded(message.object),
+        dependencies=frozenset(message.dependencies),
+        property_dependencies={
+            key: frozenset(value.urns) for key, value in message.propertyDependencies.items()
+        },
+        provider=message.provider.rpartition("::")[0],
+        protect=message.protect,
+        delete_before_replace=message.deleteBeforeReplace if message.deleteBeforeReplaceDefined else None,
+        ignore_changes=tuple(message.ignoreChanges),
+        replacement_trigger=message.replacement_trigger.string_value,
+        secret_outputs=tuple(message.additionalSecretOutputs),
+        aliases=tuple((alias.spec.parentUrn, alias.spec.name) for alias in message.aliases),
+        before_update=tuple(message.hooks.before_update),
+    )
+
+
 def opened(value: Any) -> Any:
     """Return the same with every secret's value in its place."""
-    if isinstance(value, Secret):
-        return opened(value.value)
     if isinstance(value, dict):
-        return {key: opened(item) for key, item in value.items()}
+        return {key: item if type(item) in PLAIN else opened(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [opened(item) for item in value]
-    return value
+        return [item if type(item) in PLAIN else opened(item) for item in value]
+    return opened(value.value) if isinstance(value, Secret) else value
+
+
+def sent(value: Any) -> Any:
+    """Return what `decoded` would make of a value that the SDK has serialized."""
+    if isinstance(value, dict):
+        if value.get(_SIGNATURE) == _SECRET_SIGNATURE:
+            return Secret(sent(value["value"]))
+        return {key: sent(item) for key, item in value.items() if item is not None}
+    if isinstance(value, list):
+        return [sent(item) for item in value]
+    if isinstance(value, str):
+        return str.__str__(value)
+    return value if value is None or isinstance(value, bool) else float(value)
+
+
+def received(value: Any, *, keep_unknowns: bool) -> tuple[Any, bool]:
+    """Return what the SDK would make of a value from the engine, and whether any of it is secret."""
+    is_secret = False
+
+    def read(part: Any) -> Any:
+        nonlocal is_secret
+        if isinstance(part, str):
+            if part != UNKNOWN:
+                return str.__str__(part)
+            return Unknown() if keep_unknowns or is_dry_run() else None
+        if isinstance(part, dict):
+            return {key: found for key, item in part.items() if (found := read(item)) is not None}
+        if isinstance(part, (list, tuple)):
+            return [read(item) for item in part]
+        if isinstance(part, Secret):
+            is_secret = True
+            return read(part.value)
+        return part if part is None or isinstance(part, bool) else float(part)
+
+    return read(value), is_secret
 
 
 def decoded(struct: struct_pb2.Struct) -> Any:
@@ -85,7 +170,10 @@ def marked(value: Any, pattern: Any) -> Any:
     if isinstance(pattern, Secret):
         return Secret(value)
     if isinstance(value, dict) and isinstance(pattern, dict):
-        return {key: marked(item, pattern.get(key)) for key, item in value.items()}
+        return {
+            key: item if type(part := pattern.get(key)) in PLAIN else marked(item, part)
+            for key, item in value.items()
+        }
     if isinstance(value, list) and isinstance(pattern, list) and len(value) == len(pattern):
         return [marked(item, part) for item, part in zip(value, pattern, strict=True)]
     return value
