@@ -36,12 +36,12 @@ from tests.e2e.stack import ROOT, Stack
 #: The releases that `up` and `down`, and the failures, are compared with.
 DEPLOYED, CRASHED = "22ad1f6f", "39b5e9bc"
 PAIRS = 5
-#: What a user would run on the server for `sql -e` and `logs`. The monitor account needs no password.
+#: What a user would run on the server for `sql -e` and `logs`.
 _BY_HAND = {
     ("ssh", "galera-1", "true"): "true",
     ("logs", "galera-1"): f'{require_container("galera-1")}; docker logs "$c"',
     ("sql", "-e", "SELECT 1"): f'{require_container("galera-1")}; docker exec "$c"'
-    " mariadb --defaults-file=/dev/shm/galera-swarm/monitor.cnf -e 'SELECT 1'",
+    " mariadb --defaults-file=/dev/shm/galera-swarm/client.cnf -e 'SELECT 1'",
 }
 
 

@@ -9,10 +9,9 @@ from bench.database.release import OURS, RELEASED
 from bench.idle import processor_seconds
 from bench.stage import Stage
 from tests.e2e.galera_service.default_cluster import NUMBERS, default_cluster
-from tests.e2e.galera_service.members import RUN_DIR, Members
+from tests.e2e.galera_service.members import Members
 
 STEP, IDLE_SECONDS, CRASHES = "supervision", 60, 3
-_SERVER = f"/proc/$(cat {RUN_DIR}/server_pid)"
 
 
 def supervision(stage: Stage) -> None:
@@ -49,12 +48,16 @@ def supervision(stage: Stage) -> None:
         stage.ratio(STEP, f"all killed until all Synced, against {RELEASED}", ours, theirs, 0.5)
 
 
+def _server(members: Members, n: int) -> str:
+    return f"/proc/{members.state(n, 'server_pid')}"
+
+
 def _seconds(members: Members) -> float:
     """Return a container's mean CPU time without its server's, which a stat file has in hundredths."""
     total = 0.0
     for n in NUMBERS:
         cgroup = "cat /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || cat /sys/fs/cgroup/cpu.stat"
-        server, _, container = members.inside(n, f"cat {_SERVER}/stat; {cgroup}").partition("\n")
+        server, _, container = members.inside(n, f"cat {_server(members, n)}/stat; {cgroup}").partition("\n")
         total += processor_seconds(container) - sum(map(int, server.split()[13:15])) / 100
     return total / len(NUMBERS)
 
@@ -64,7 +67,7 @@ def _megabytes(members: Members) -> float:
     total = 0
     for n in NUMBERS:
         cgroup = "cat /sys/fs/cgroup/memory/memory.stat 2>/dev/null || cat /sys/fs/cgroup/memory.stat"
-        text = members.inside(n, f"cat {_SERVER}/status; {cgroup}")
+        text = members.inside(n, f"cat {_server(members, n)}/status; {cgroup}")
         container, server = (
             int(re.findall(rf"(?m)^{name}\s+(\d+)", text)[0]) for name in ("(?:total_rss|anon)", "RssAnon:")
         )

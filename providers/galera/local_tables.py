@@ -20,7 +20,7 @@ from providers.containers import find_container
 from providers.galera.errors import GaleraError
 from providers.galera.running_members import PATIENCE_SECONDS
 from providers.galera.upgrade_path import UNTOUCHED
-from providers.member_login import ROOT_CLIENT
+from providers.members.root_client import ROOT_CLIENT
 from providers.ssh import Completed, SshError, Target, connect
 
 _SECONDS = 120

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from providers.galera.sql import values
+from providers.members.requests import Container, ask
 from providers.ssh import Session
 from providers.swarm.docker_view import CLUSTER_LABEL, READ_SECONDS, nodes, wanted_tasks
 from providers.swarm.election import must_when_led
@@ -18,8 +19,6 @@ from providers.swarm.task_count import place_label as place_label
 if TYPE_CHECKING:
     from providers.galera.sql import SqlConnection
 
-#: The directory of a member's runtime state, inside its container.
-_RUN_DIR = "/dev/shm/galera-swarm"  # noqa: S108
 _STATUS = (
     "wsrep_local_state_comment",
     "wsrep_cluster_status",
@@ -117,17 +116,14 @@ def resume_roll(manager: Session, service: str, cluster: str, members: int) -> b
     return True
 
 
-def own_tables(server: Session, container: str) -> str:
+def own_tables(server: Session, container: str) -> str | None:
     """Return whether the member's system tables match its server version (supervisor/lifecycle/upgrade.py).
 
     Returns "fit", "behind" during their upgrade, or "failed" with the number of attempts and the reason.
-    Empty if the member does not report it. Raises CommandFailedError if the container does not answer.
+    Empty if the member does not report it, and None if it does not answer.
     """
-    return server.must(
-        f"docker exec {shlex.quote(container)} sh -c 'cat {_RUN_DIR}/tables 2>/dev/null || :'",
-        doing="checking the member's system tables",
-        timeout_seconds=READ_SECONDS,
-    ).strip()
+    reply = ask(server, Container(container), "state")
+    return None if reply.failure else str(reply.content.get("tables", ""))
 
 
 def awaits_upgrade(
@@ -140,10 +136,8 @@ def awaits_upgrade(
     """
     services = _listed(manager, cluster, "{{.Name}} {{.Image}}", "comparing the members' images")
     images = dict(line.split(maxsplit=1) for line in services if " " in line)
-    view = server.run(
-        f"docker exec {shlex.quote(container)} cat {_RUN_DIR}/view_now", timeout_seconds=READ_SECONDS
-    )
-    present = {entry.split("/")[1] for entry in view.stdout.partition(" ")[2].split(",") if "/" in entry}
+    view = ask(server, Container(container), "state").content.get("view_now", "")
+    present = {entry.split("/")[1] for entry in view.partition(" ")[2].split(",") if "/" in entry}
     older = {name for name, image in images.items() if image != images.get(service)}
     missing = images.keys() - present
     return sorted(missing) if missing and missing == older else []

@@ -1,4 +1,4 @@
-"""Parses what members report, for `status` and `up`: `TEXT [v1 CODE]`, in their log and state files.
+"""Parses what members report, for `status` and `up`: `TEXT [v1 CODE]`, in their log and their replies.
 
 Programs act on the code; the text is for people and may change in any release. Members that were deployed
 before there were codes log text alone, and its known phrases are mapped to the same codes.
@@ -34,7 +34,7 @@ class Report:
 
 
 def parse_report(line: str) -> Report:
-    """Parse a log line, with or without its prefix, or the member's state file `reason` or `incident`."""
+    """Parse a log line, with or without its prefix, or the member's `reason` or `incident`."""
     line = line.removeprefix(PREFIX).rstrip()
     if tagged := _TAGGED.fullmatch(line):
         is_known = int(tagged["version"]) == VERSION

@@ -8,14 +8,15 @@ from typing import Any
 from providers.containers import find_container
 from providers.galera.upgrade_path import MemberRun, Release
 from providers.galera.volume_state import QUERY_SECONDS, locating
-from providers.member_login import ROOT_CLIENT
+from providers.members.requests import ask
+from providers.members.root_client import ROOT_CLIENT
 from providers.ssh import Session, SshError, Target, connect
 
 #: How long to wait for a server before its member counts as unreachable.
 PATIENCE_SECONDS = 15.0
 
-#: Prints KEY, tab, VALUE lines. data: the volume has data. ran: the version that last ran on it. view: the
-#: current members. server: the binary's version, since a user's option can change the one that SQL reports.
+#: Prints KEY, tab, VALUE lines. data: the volume has data. ran: the version that last ran on it.
+#: server: the binary's version, since a user's option can change the one that SQL reports.
 _INSPECT = r"""
 ({locating}
 [ ! -d "$m/mysql" ] || printf 'data\tyes\n'
@@ -23,18 +24,11 @@ sed -n '1s/^/ran\t/p' "$m/.galera-swarm/server" 2>/dev/null)
 {container}
 [ -n "$c" ] || exit 0
 docker inspect -f '{{{{printf "image\t%s" .Config.Image}}}}' "$c"
-docker exec "$c" sh -c '
-    "$(command -v mariadbd || command -v mysqld)" --no-defaults --version | sed "s/.* Ver /server\t/; s/ .*//"
-    sed "s/^[^ ]* /view\t/" /dev/shm/galera-swarm/view_now
-    exec "$(command -v mariadb || command -v mysql)" --defaults-file=/dev/shm/galera-swarm/monitor.cnf \
-        --connect-timeout=5 -NBe "$0"' {facts} 2>/dev/null
+docker exec "$c" sh -c '"$(command -v mariadbd || command -v mysqld)" --no-defaults --version' 2>/dev/null |
+    sed "s/.* Ver /server\t/; s/ .*//"
 docker exec "$c" bash -c {root_client} {versioned} 2>/dev/null
 exit 0
 """
-_FACTS = (
-    "SHOW GLOBAL STATUS WHERE Variable_name IN"
-    " ('wsrep_provider_version', 'wsrep_local_state_comment', 'wsrep_cluster_status')"
-)
 #: Run as root, since the monitor account sees only its own tables. The row `looked` shows that it succeeded.
 _VERSIONED = (
     "SET SESSION max_statement_time = 30;"
@@ -46,18 +40,23 @@ _VERSIONED = (
 
 def member_run(server: Session, member: Mapping[str, Any]) -> MemberRun:
     """Return what a member (a `MemberVolume`) is running on this server. Raises SshError."""
-    container = find_container(str(member.get("service") or member["member"]))
+    service = str(member.get("service") or member["member"])
     done = server.run(
         _INSPECT.format(
             locating=locating(member),
-            container=container,
-            facts=shlex.quote(_FACTS),
+            container=find_container(service),
             root_client=shlex.quote(f'{ROOT_CLIENT} --connect-timeout=5 -NBe "$0"'),
             versioned=shlex.quote(_VERSIONED),
         ),
         timeout_seconds=QUERY_SECONDS,
     )
-    return _parse_run(str(member["member"]), done.stdout)
+    fields = dict(line.split("\t", 1) for line in done.stdout.splitlines() if "\t" in line)
+    facts = (
+        ask(server, service, "status", with_tables=False).content.get("facts", {})
+        if "image" in fields
+        else {}
+    )
+    return _parse_run(str(member["member"]), facts | fields)
 
 
 def member_runs(members: Sequence[Mapping[str, Any]]) -> list[MemberRun]:
@@ -75,8 +74,7 @@ def member_runs(members: Sequence[Mapping[str, Any]]) -> list[MemberRun]:
         return list(pool.map(query, members))
 
 
-def _parse_run(member: str, text: str) -> MemberRun:
-    fields = dict(line.split("\t", 1) for line in text.splitlines() if "\t" in line)
+def _parse_run(member: str, fields: Mapping[str, str]) -> MemberRun:
     ran = fields.get("ran", "")
     server = fields.get("server") or ran
     state, component = fields.get("wsrep_local_state_comment", ""), fields.get("wsrep_cluster_status", "")
@@ -93,7 +91,7 @@ def _parse_run(member: str, text: str) -> MemberRun:
         lacks=lacks,
         image=fields.get("image", "").partition("@")[0],
         versioned=fields.get("versioned", "") if "looked" in fields else None,
-        oldest=by_seniority(fields.get("view", ""))[0] if not lacks else "",
+        oldest=by_seniority(fields.get("view_now", "").partition(" ")[2])[0] if not lacks else "",
     )
 
 

@@ -180,7 +180,11 @@ class SyncedWait:
     def _has_current_system_tables(self) -> bool:
         if self._server is None or self._task is None:
             return True
-        state, _, failure = own_tables(self._server, self._task.container).partition(" ")
+        tables = own_tables(self._server, self._task.container)
+        if tables is None:
+            self._is_current, self._phase = False, "Synced, but its supervisor does not answer"
+            return False
+        state, _, failure = tables.partition(" ")
         self._phase = UPGRADES
         if state != "failed":
             return state in ("", "fit")

@@ -11,9 +11,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from providers.containers import find_container
 from providers.galera.errors import GaleraError
 from providers.galera.upgrade_path import UNKNOWN, Release
+from providers.members.requests import ask
 from providers.python_copy import PYTHON_DIRECTORY, copy_python
 from providers.ssh import Session
 
@@ -23,27 +23,21 @@ TRIAL_SECONDS = 900.0
 #: The most server output to include in a message.
 MOST_CHARACTERS = 400
 
-#: Removes the containers of a killed run, and queries the settings that a running member's data was created
-#: with. It uses the member's monitor login, since any account may read these variables.
-_PREPARE = r"""
-clean_up() {{ docker ps -aq --filter label={label} | xargs -r docker rm -fv >/dev/null; }}
-clean_up
-{container}
-[ -z "$c" ] || data=$(docker exec "$c" sh -c 'exec "$(command -v mariadb || command -v mysql)" \
-    --defaults-file=/dev/shm/galera-swarm/monitor.cnf --connect-timeout=5 -NBe "$0"' {facts} 2>/dev/null)
-"""
+#: The settings that a running member's data was created with.
 _FACTS = (
     "SELECT CONCAT('innodb_page_size=', @@innodb_page_size, ' loose_innodb_undo_tablespaces=',"
     " @@innodb_undo_tablespaces, ' lower_case_table_names=', @@lower_case_table_names,"
     " ' loose_time_zones=', CONVERT_TZ('2024-01-15 12:00:00', 'UTC', 'Europe/Berlin') IS NOT NULL)"
 )
 #: The run has a Python of its own, since the members' is installed only after it. The OOM score makes the
-#: kernel kill this container, not a member, when memory is short.
+#: kernel kill this container, not a member, when memory is short. A killed run leaves containers.
 _RUN = r"""
+clean_up() {{ docker ps -aq --filter label={label} | xargs -r docker rm -fv >/dev/null; }}
+clean_up
 docker run --name {label}-$$ --network none --log-driver none --label {label} --volume {directory} \
     {copy_python} </dev/null >&2 &&
     docker run --rm --interactive --network none --log-driver none --label {label} --user 0 \
-        --volumes-from {label}-$$:ro --oom-score-adj 1000 --cpu-shares 512 --env "GALERA_TRIAL_DATA=$data" \
+        --volumes-from {label}-$$:ro --oom-score-adj 1000 --cpu-shares 512 --env GALERA_TRIAL_DATA={data} \
         {settings} --entrypoint bash {image} -s
 status=$?
 clean_up
@@ -77,9 +71,10 @@ def tried_on(server: Session, member: Mapping[str, Any], props: Mapping[str, Any
     """
     text = str(props["my_cnf"])
     settings = " ".join(f"--env {shlex.quote(f'{k}={v}')}" for k, v in sorted(props["settings"].items()))
-    container = find_container(str(member.get("service") or member["member"]))
-    command = _PREPARE.format(label=LABEL, container=container, facts=shlex.quote(_FACTS)) + _RUN.format(
+    running = ask(server, str(member.get("service") or member["member"]), "read", statement=_FACTS)
+    command = _RUN.format(
         label=LABEL,
+        data=shlex.quote("".join(row[0] for row in running.content.get("rows", ()))),
         settings=settings,
         image=shlex.quote(str(props["image"])),
         directory=PYTHON_DIRECTORY,

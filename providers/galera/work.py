@@ -1,6 +1,6 @@
 """Reads members' progress in crash recovery, rollback, SST and shutdown, so that waits do not time out.
 
-A member answers no SQL then, but logs its progress and writes the time to its file `worked`
+A member answers no SQL then, but logs its progress and reports the time as `worked`
 (services/supervisor/work.py).
 """
 
@@ -8,6 +8,7 @@ import re
 import shlex
 
 from providers.galera.rolled_member import LOG_SECONDS, READ_SECONDS
+from providers.members.requests import Container, ask
 from providers.patience import Patience
 from providers.ssh import Session
 from providers.swarm.docker_view import CLUSTER_LABEL
@@ -25,9 +26,6 @@ def recent_work(manager: Session, cluster: str) -> list[tuple[str, str, str]]:
 def track_shutdown(server: Session, containers: list[str], patience: Patience) -> None:
     """Extend the wait for these containers while a member among them makes progress."""
     if patience.elapsed > patience.seconds / 2:
-        read = 'timeout 5 docker exec "$c" cat /dev/shm/galera-swarm/worked'
-        done = server.run(
-            f"for c in {shlex.join(containers)}; do {read}; done",
-            timeout_seconds=READ_SECONDS + 5 * len(containers),
-        )
-        patience.track("worked", done.stdout)
+        for container in containers:
+            if worked := ask(server, Container(container), "state", seconds=5).content.get("worked"):
+                patience.track(f"{container} worked", worked)

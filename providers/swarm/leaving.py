@@ -4,12 +4,15 @@
 permanently lost, by the operator or because the whole stack is being destroyed.
 """
 
+import re
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
+from providers.members.requests import Container, Reply, ask
+from providers.patience import Patience
 from providers.ssh import CommandFailedError, Session, SshError
 from providers.swarm.docker_view import (
     LocalSwarm,
@@ -35,16 +38,11 @@ from providers.swarm.silence import await_answer, silent_are_gone
 
 #: Seconds for `docker swarm leave`, which stops what still runs.
 LEAVE_SECONDS = 120.0
-#: Prints something while a member is shutting down and has made progress lately
-#: (services/supervisor/work.py).
-SHUTTING_DOWN = (
-    "cd /dev/shm/galera-swarm && { grep -qx stopping phase || test -e draining; }"
-    " && find phase draining worked -mmin -2"
-)
+#: A member's shutdown is awaited until it has shown no progress for this long (services/supervisor/work.py).
+_IDLE_SECONDS = 120
 _MEMBERS = "timeout 10 docker ps -qf volume=/var/lib/mysql -f label=com.docker.swarm.task"
-_IN_MEMBERS = f"{_MEMBERS} | xargs -I @ -P 0 timeout 10 docker exec @"
-#: Prints the reason of each Galera member on a server that waits for a quorum or for an unreachable member.
-_WAITS_FOR_PEERS = f"{_IN_MEMBERS} grep -sE ' (no-quorum|member-unreachable)]' /dev/shm/galera-swarm/reason"
+#: The reason codes of a member that waits for a quorum or for an unreachable member.
+_WAITS_FOR_PEERS = re.compile(r" (no-quorum|member-unreachable)]")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -103,14 +101,31 @@ def _leave_as_last(ssh: Mapping[str, Any], swarm_id: str) -> str | None:
     return None
 
 
+def _states(server: Session) -> dict[str, Reply]:
+    """Return the reply of each container with a member's volume. A backup agent's says nothing."""
+    containers = server.run(_MEMBERS, timeout_seconds=30).stdout.split()
+    return {container: ask(server, Container(container), "state") for container in containers}
+
+
 def _await_shutdown(server: Session) -> None:
     """Wait for the members' shutdown.
 
-    Leaving the swarm would kill a member whose service is removed, but which still flushes its data.
+    Leaving the swarm would kill a member whose service is removed, but which still flushes its data. One that
+    does not reply may be doing so.
     """
-    command = f"{_IN_MEMBERS} sh -c '{SHUTTING_DOWN}'"
-    while not await_(lambda: not server.run(command, timeout_seconds=LEAVE_SECONDS).stdout, 10):
-        print(f"{server.name}: waiting for a member's shutdown", file=sys.stderr, flush=True)
+    patience = Patience(_IDLE_SECONDS)
+    for _ in patience.pauses():
+        is_awaited = False
+        for container, reply in _states(server).items():
+            phase, draining, worked = map(reply.content.get, ("phase", "draining", "worked"))
+            is_awaited |= reply.is_silent
+            if phase == "stopping" or draining:
+                is_awaited = True
+                patience.track(container, (phase, draining, worked))
+        if not is_awaited:
+            return
+        if patience.is_time_to_report():
+            patience.report(server.name, "waiting for a member's shutdown")
 
 
 def _is_ready(leaver: Leaver) -> bool:
@@ -135,12 +150,20 @@ def _refuse_while_awaited(leaver: Leaver) -> None:
     """
     for ssh in leaver.others:
         with suppress(SshError), reach(ssh, PATIENCE_SECONDS) as peer:
-            if reason := peer.run(_WAITS_FOR_PEERS, timeout_seconds=30).stdout.strip():
-                message = (
-                    f"{leaver.hostname} is kept, since the cluster may need its data ({reason}); copy its"
-                    " volume, restore the quorum (docs/runbooks/cluster.md), and run `galera-swarm up` again"
-                )
-                raise SwarmError(message)
+            for reply in _states(peer).values():
+                if reply.is_silent:
+                    message = (
+                        f"{leaver.hostname} is kept, since the member on {peer.name} does not tell whether it"
+                        " needs its data; see `galera-swarm status`, and run `galera-swarm up` again"
+                    )
+                    raise SwarmError(message)
+                if _WAITS_FOR_PEERS.search(reason := reply.content.get("reason", "")):
+                    message = (
+                        f"{leaver.hostname} is kept, since the cluster may need its data ({reason}); copy its"
+                        " volume, restore the quorum (docs/runbooks/cluster.md), and run `galera-swarm up`"
+                        " again"
+                    )
+                    raise SwarmError(message)
 
 
 def _try_leave(leaver: Leaver, *, alone: bool) -> str | None:

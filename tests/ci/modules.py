@@ -224,7 +224,7 @@ MODULES = (
         "galera_service/connections",
         3,
         21,
-        f"{_SST} {_supervisor('flavors/options', 'polling/client', 'sql')} providers/member_login.py",
+        f"{_SST} {_supervisor('flavors/options', 'polling/client', 'sql')} providers/members/",
     ),
     Module(
         "galera_service/sizing", 1, 19, "settings/sizing.py settings/provider_o components/galera/timeouts"
@@ -281,7 +281,7 @@ MODULES = (
         3,
         7,
         f"{_supervisor('exchange/', 'election/table', 'data/own_answer')} components/galera/script_"
-        " client/older_members/ tests/e2e/galera_service/script_versions.py",
+        " providers/members/ tests/e2e/galera_service/script_versions.py",
     ),
     Module("galera_service/dashboards", 2, 10, _MONITORING),
     Module("galera_service/monitoring", 12, 10, f"{_MONITORING} status/alerts.py"),

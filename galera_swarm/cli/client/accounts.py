@@ -1,28 +1,29 @@
 """Reads the accounts that a stack needs on each MariaDB member, and reports what is wrong with them.
 
-`status` reports the faults, and operations/repair repairs them. accounts.sh runs the SQL in the container.
+`status` reports the faults, and operations/repair repairs them.
 """
 
 import re
 import shlex
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass, field
-from pathlib import Path
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from galera_swarm.cli.client import variables
 from galera_swarm.cli.client.hosts import Host
-from galera_swarm.cli.client.members import QUERY_SECONDS, Answer, failure_of, in_member
-from galera_swarm.services.agent_common.login import AGENT_USER
+from galera_swarm.cli.client.members import Answer
+from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT
+from providers.containers import NOT_RUNNING
 from providers.galera.accounts import POLICIES
 from providers.galera.grants import Grants, is_demoted, shown
 from providers.galera.user_provider import MONITORING_USER
-from providers.member_login import LOGIN_OPTIONS
+from providers.members.requests import QUERY_SECONDS, ask, failure_of, in_member
+from providers.members.root_client import ROOT_CLIENT
 from providers.ssh import Completed, Session
 
 #: The errors that a repair of the account can cure. `up` must not reset accounts because a server is full.
-_ACCOUNT_FAULT = re.compile(r"ERROR (1045|1130|1203|1226|1698|1820|1862|3118|3955|4150|4151) .*")
+_ACCOUNT_FAULT = re.compile(r"ERROR (1045|1130|1203|1226|1698|1820|1862|3118|3955|4150|4151)\b.*")
 #: Selects rows of kind, name and value. An account's value is its fault, "permanent" (never expires) or "".
 _READ = """
 SELECT 'account', CONCAT(User, '@', Host), CASE
@@ -46,6 +47,16 @@ _GRANTS = """IF EXISTS (SELECT 1 FROM information_schema.user_privileges
     WHERE REPLACE(grantee, "'", '') = BINARY x'{}')
     THEN SELECT 'grants', {}, ''; SHOW GRANTS FOR {}; END IF //
 """
+#: The client's options for each account that may administer. The extra port exists if `crowded.cnf` does.
+_OVER_TCP = (
+    "--host=127.0.0.1 --protocol=tcp ${GALERA_TLS_CLIENTS:+--ssl}"
+    f" $([[ ! -e /dev/shm/galera-swarm/crowded.cnf ]] || echo --port={EXTRA_PORT})"
+)
+_ADMINISTRATORS = (
+    "--user=root --host=localhost --protocol=socket --skip-ssl",
+    f"--user=root {_OVER_TCP}",
+    f"--user={AGENT_USER} {_OVER_TCP}",
+)
 
 
 class Account(NamedTuple):
@@ -164,16 +175,22 @@ def literal(name: str) -> str:
     return "@".join("`" + part.replace("`", "``") + "`" for part in name.rsplit("@", 1))
 
 
-def administer(session: Session | Host, service: str, statements: str, *, before: str = "") -> Completed:
-    """Run SQL as root or the agents' account, without replicating it. Raises SshError.
+def administer(session: Session | Host, service: str, statements: str) -> Completed:
+    """Run SQL as the first of root and the agents' account that succeeds, without replicating it.
 
-    before: shell commands to run first, which may call the functions of accounts.sh.
+    Its errors are one line for each account, since the client also prints the statement. Raises SshError.
     """
     local = """SET NAMES utf8mb4; SET wsrep_sync_wait = 0; SET wsrep_on = OFF, sql_log_bin = OFF,
         slow_query_log = OFF, sql_mode = '', sql_quote_show_create = ON, sql_select_limit = 1000000000;"""
-    functions = LOGIN_OPTIONS + Path(__file__).with_suffix(".sh").read_text()
-    script = f"{functions}{before}\nadminister {shlex.quote(local + statements)}\n"
-    return in_member(session, service, script, seconds=QUERY_SECONDS)
+    errors = []
+    for login in _ADMINISTRATORS:
+        client = shlex.quote(f"{ROOT_CLIENT} {login} --connect-expired-password -NBr")
+        script = f"printf '%s\\n' {shlex.quote(local + statements)} | timeout 8 bash -c {client}\n"
+        done = in_member(session, service, script, seconds=QUERY_SECONDS)
+        if done.ok or done.exit_status == NOT_RUNNING:
+            return done
+        errors.append(found[0] if (found := re.search("(?m)^ERROR.*", done.stderr)) else "no answer over SQL")
+    return replace(done, stderr="\n".join(errors))
 
 
 def take_inventory(session: Session | Host, service: str, users: Collection[str] = ()) -> Inventory:
@@ -184,9 +201,11 @@ def take_inventory(session: Session | Host, service: str, users: Collection[str]
     own = (*OWN, _AGENT)
     names = [*dict.fromkeys([*(account.name for account in own), *users])]
     grants = "".join(_GRANTS.format(name.encode().hex(), n, literal(name)) for n, name in enumerate(names))
-    logins = "; ".join(f"try_login {account.name.replace('@', ' ')} {account.secret}" for account in own)
-    statements = f"{_READ}{variables.READ}{POLICIES};\nDELIMITER //\n{grants}"
-    done = administer(session, service, statements, before=f"{logins}; {variables.OPTIONS}")
+    logins = ask(session, service, "logins", accounts=[account.name for account in own])
+    if logins.failure:
+        return Inventory(failure=logins.failure.partition("\n")[0], declared=tuple(users))
+    errors, options = logins.content["errors"], variables.options_in(logins.content["options"])
+    done = administer(session, service, f"{_READ}{variables.READ}{POLICIES};\nDELIMITER //\n{grants}")
     found: dict[str, dict[str, str]] = defaultdict(dict)
     granted: dict[str, list[str]] = defaultdict(list)
     account = ""
@@ -200,13 +219,13 @@ def take_inventory(session: Session | Host, service: str, users: Collection[str]
                 granted[account].append(line)
     return Inventory(
         accounts=found["account"],
-        refusals={name: error for name, error in found["login"].items() if _ACCOUNT_FAULT.match(error)},
+        refusals={name: error for name, error in errors.items() if _ACCOUNT_FAULT.match(error)},
         grants=granted,
         all_privileges=frozenset(found["privilege"]),
         declared=tuple(users),
         databases=found["database"],
         policies=tuple(found["policy"]),
-        changed_variables=variables.changed_variables(found["variable"], found["option"]),
+        changed_variables=variables.changed_variables(found["variable"], options),
         has_tls=bool(found["certificate"]),
         tls_accounts=frozenset(found["tls"]),
         failure=failure_of(done).partition("\n")[0],

@@ -1,31 +1,23 @@
 """Finds the Galera members of a deployed stack and queries their state, for `status` and the operations."""
 
-import json
-import shlex
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from galera_swarm.cli.client import older_members
 from galera_swarm.cli.client.consistency import Findings, findings_in
 from galera_swarm.cli.client.hosts import Host, hosts
 from galera_swarm.cli.client.outputs import Outputs
-from providers.containers import NOT_RUNNING, require_container
+from providers.containers import NOT_RUNNING
 from providers.galera.reports import Report, parse_report
 from providers.galera.running_members import by_seniority
-from providers.ssh import Completed, Session, SshError, Target, connect
+from providers.members.requests import TIMED_OUT, ask
+from providers.ssh import Session, SshError, Target, connect
 
-#: This passes a request to the supervisor (services/supervisor/control). Our marker precedes its reply.
-_ASK, _MARKER = "/opt/galera-swarm/ask", "JSON\n"
 #: Seconds to connect to a server before its members count as unreachable.
 SSH_SECONDS = 10.0
-#: Seconds for a member to answer. A hanging mariadbd takes four of them.
-QUERY_SECONDS = 25
 #: The state of a member whose query timed out, as on an overloaded server.
 NO_ANSWER = "no answer"
-#: The exit statuses of `timeout`, after SIGTERM and after SIGKILL.
-_TIMED_OUT = (124, 137)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -90,15 +82,6 @@ class Answer:
         return is_primary and self.state in ("Synced", "Donor/Desynced")
 
 
-@dataclass(frozen=True, kw_only=True)
-class Reply:
-    """failure: why the request was refused or got no reply; empty otherwise. exit_status: of the command."""
-
-    content: Mapping[str, Any] = field(default_factory=dict)
-    failure: str = ""
-    exit_status: int = 0
-
-
 def members_of(outputs: Outputs) -> list[Member]:
     """Return the members of the stack, in the order of its endpoints."""
     found = {
@@ -113,48 +96,12 @@ def members_of(outputs: Outputs) -> list[Member]:
     ]
 
 
-def in_member(session: Session | Host, service: str, script: str, *, seconds: int) -> Completed:
-    """Run a bash script in the member's container. It travels through stdin, so it may hold a secret."""
-    command = (
-        f"{require_container(service)}; "
-        'case $(docker inspect -f "{{.State.Paused}}" "$c") in true) '
-        f'echo "its container is paused" >&2; exit {NOT_RUNNING};; esac; '
-        f'exec timeout -k 2 {seconds} docker exec -i "$c" bash -s'
-    )
-    return session.run(command, stdin=script, timeout_seconds=seconds + 15.0)
-
-
-def failure_of(done: Completed) -> str:
-    """Return why `in_member` failed; empty if it did not."""
-    if done.exit_status in _TIMED_OUT:  # its output is unfinished, and may hold password hashes
-        return done.stderr.strip() or f"it timed out or was killed (exit status {done.exit_status})"
-    return "" if done.ok else done.stderr.strip() or done.reason()
-
-
-def ask(session: Session | Host, service: str, request: str, *, seconds: int, **arguments: object) -> Reply:
-    """Send a request to the member on this server. It may hold a secret. Raises SshError."""
-    line = shlex.quote(json.dumps({"request": request, **arguments}))
-    script = f"[[ ! -x {_ASK} ]] || {{ echo {_MARKER} echo {line} | {_ASK}; exit; }}\n"
-    done = in_member(
-        session, service, f"{script}{older_members.script_for(request, arguments)}\n", seconds=seconds
-    )
-    if not done.ok:
-        return Reply(failure=failure_of(done), exit_status=done.exit_status)
-    if not done.stdout.startswith(_MARKER):
-        return Reply(content=older_members.reply_in(request, done.stdout))
-    try:
-        content = json.loads(done.stdout.removeprefix(_MARKER))
-    except ValueError:
-        return Reply(failure="its supervisor did not reply")
-    return Reply(content=content, failure=content.get("error", ""))
-
-
 def query(session: Session | Host, service: str, *, with_tables: bool = False) -> Answer:
     """Query the member on this server. Raises SshError."""
-    reply = ask(session, service, "status", seconds=QUERY_SECONDS, with_tables=with_tables)
+    reply = ask(session, service, "status", with_tables=with_tables)
     if reply.failure:
         status = reply.exit_status
-        return Answer(failure=reply.failure, is_running=status != NOT_RUNNING, timed_out=status in _TIMED_OUT)
+        return Answer(failure=reply.failure, is_running=status != NOT_RUNNING, timed_out=status in TIMED_OUT)
     return answer_in(reply.content)
 
 

@@ -1,6 +1,6 @@
 """Finds what SET GLOBAL has changed on a MariaDB member, and a restart would undo.
 
-accounts.py runs OPTIONS (shell) and READ (SQL) on each member, and `status` prints the warnings.
+accounts.py runs READ on each member and asks for its options, and `status` prints the warnings.
 """
 
 import re
@@ -17,11 +17,6 @@ _EXEMPT = (
     "|wsrep_(auto_increment_control|desync|reject_queries|gtid_domain_id|provider_.*|start_position|sync_wait)"
     "|wsrep_osu_method|slave_(net_timeout|transaction_retries)"
     "|auto_increment_(increment|offset)|innodb_.*_(now|abort)|innodb_monitor_.*|innodb_ft_aux_table"
-)
-#: Prints the member's options for `client.accounts.administer`. The last of a name wins, as in the server.
-OPTIONS = (
-    'my_print_defaults --defaults-file="$run_dir/my.cnf" --mysqld 2>/dev/null'
-    r" | sed -nE 's/\t/ /g; s/^--([^=]*)=(.*)/option\t\1\t\2/p; t; s/^--(.*)/option\t\1\tON/p'"
 )
 #: Selects rows of kind, name and value. The value has four words: is text, has an option, hex value, hex
 #: default. A member that a client has locked runs one more applier thread, which is not a user's change.
@@ -65,8 +60,14 @@ class Changed(NamedTuple):
     option: str
 
 
+def options_in(arguments: Sequence[str]) -> dict[str, str]:
+    """Return the options among the lines of `my_print_defaults`. As in the server, a name's last wins."""
+    parts = (line[2:].partition("=") for line in arguments if line.startswith("--"))
+    return {name: value if has_value else "ON" for name, has_value, value in parts}
+
+
 def changed_variables(variables: Mapping[str, str], options: Mapping[str, str]) -> tuple[Changed, ...]:
-    """Return the global variables that were changed at run time, given the rows of READ and OPTIONS.
+    """Return the global variables that were changed at run time, given the rows of READ and the options.
 
     A variable that was set back to its configured value is omitted.
     """

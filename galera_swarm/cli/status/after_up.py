@@ -10,7 +10,6 @@ import sys
 from contextlib import suppress
 
 from galera_swarm.cli.client.hosts import hosts
-from galera_swarm.cli.client.members import QUERY_SECONDS, in_member
 from galera_swarm.cli.client.stack import DeployedStack
 from galera_swarm.cli.status import backup, checks
 from galera_swarm.cli.status.overview import overview
@@ -23,6 +22,7 @@ from galera_swarm.services.agent_common.masking import printable
 from galera_swarm.workstation.errors import ToolError
 from galera_swarm.workstation.terminal.device import Device
 from galera_swarm.workstation.terminal.fitting import fit
+from providers.members.requests import QUERY_SECONDS, in_member
 from providers.ssh import SshError
 
 _ASK = "/opt/galera-swarm-backup/do ask foreign"

@@ -7,8 +7,8 @@ from pathlib import Path
 
 #: While the server is nearly full, this holds a login for the extra port. Only MariaDB has it.
 CROWDED = "crowded.cnf"
-#: This holds the monitor's login, and includes the next, which has another while the monitor is refused.
-MONITOR_LOGIN, OTHER_LOGIN = "monitor.cnf", "login.cnf"
+#: Root's login for the image's client, which commands start.
+ROOT_LOGIN = "client.cnf"
 
 
 class RunFiles:

@@ -43,25 +43,16 @@ def _poll_line(result: Result) -> str | None:
     return None if result is _NOT_POLLED else f"{time.time_ns() // 1000} {result.health} {result.reason}"
 
 
-#: The attributes that programs outside the supervisor read: each one's file and its text, or None for no
-#: file. The servers' own services and the providers read them without starting a process in the container.
+#: The attributes for programs that cannot send a request: each one's file and its text, or None for no file.
 _PUBLISHED: Mapping[str, tuple[str, Callable[[Any], str | None]]] = {
     "activity": ("phase", str),
-    "epoch": ("epoch", str),
-    "reason": ("reason", lambda text: text or None),
-    "incident": ("incident", str),
     "worked": ("worked", str),
-    "server_pid": ("server_pid", lambda pid: str(pid or "")),
     "was_primary": ("was_primary", _flag),
     "was_synced": ("once_synced", _flag),
-    "view_now": ("view_now", lambda text: text or None),
-    "tables": ("tables", lambda text: text or None),
-    "drain": ("draining", lambda drain: drain or None),
     # An empty file needs no space.
     "steps_down": ("step_down", lambda is_set: "" if is_set else None),
     "last_poll": ("serves", _poll_line),
     "is_memory_short": ("memory_short", lambda is_short: "yes" * is_short),
-    "lifelines": ("lifelines", lambda uuids: " ".join(sorted(uuids))),
 }
 
 

@@ -32,6 +32,7 @@ SERVICE = Path(__file__).parents[3] / "galera_swarm" / "services" / "galera"
 IMAGE = "mariadb:10.11"
 NOTES = "/var/lib/mysql/.galera-swarm"
 RUN_DIR = "/dev/shm/galera-swarm"
+ASK_STATE = """echo '{"request": "state"}' | /opt/galera-swarm/ask"""
 LIMIT_SECONDS = 150.0
 """The default timeout; long, since the machine may be busy with other tests."""
 DEFAULT_TIMEOUTS = tuple(map("=".join, galera_environment(Database(), wan=False).items()))
@@ -200,12 +201,19 @@ class Members:
 
     def kill_server(self, n: int, signal: str = "KILL") -> None:
         """Sends a signal to the database server alone. The container may exit before this returns."""
-        self.inside(n, f"kill -{signal} $(cat {RUN_DIR}/server_pid)", check=False)
+        self.inside(n, f"kill -{signal} {self.state(n, 'server_pid')}", check=False)
 
     def lifelines(self, n: int) -> int:
         """Counts the Primary peers whose death this member would notice at once."""
-        listed = f"cd {RUN_DIR}; cat lifelines; ls lifeline-*"  # 0.7.0 has a file for each.
-        return len(self.inside(n, listed, check=False).split())
+        return len(self.state(n, "lifelines").split())
+
+    def state(self, n: int, name: str) -> str:
+        """Returns one value of the request `state`, or nothing if the member does not reply."""
+        older = f"cd {RUN_DIR} && " + ("ls lifeline-*" if name == "lifelines" else f"cat {name}")  # 0.7.0
+        found = self.inside(
+            n, f"[ -x /opt/galera-swarm/ask ] || {{ {older}; exit; }}; {ASK_STATE}", check=False
+        )
+        return str(json.loads(found)[name]) if found.startswith("{") else found
 
     def ask(self, n: int, request: str, **arguments: object) -> Any:
         """Sends a request to the member's supervisor, and returns the reply."""

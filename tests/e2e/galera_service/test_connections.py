@@ -16,7 +16,7 @@ from components.galera.python_volume import PYTHON_VOLUME
 from galera_swarm.cli.client.members import query
 from galera_swarm.cli.operations.shell import local_client, sql
 from galera_swarm.settings.model.backup import Backup
-from providers.member_login import ROOT_CLIENT
+from providers.members.root_client import ROOT_CLIENT
 from tests.e2e.alarms import Diary
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority

@@ -9,8 +9,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from providers.swarm.leaving import SHUTTING_DOWN
-from tests.e2e.galera_service.members import NOTES, RUN_DIR, Members, cut_off, docker, eventually
+from tests.e2e.galera_service.members import NOTES, Members, cut_off, docker, eventually
 from tests.e2e.stack import await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -245,8 +244,8 @@ def test_the_disk_writes_of_a_server_that_does_not_serve_are_reported(lasting: M
     """No real join or shutdown of so little data lasts for two samples, so the member is told of one."""
     lasting.bootstrap(1, 2, 3)
     lasting.sql(3, "CREATE TABLE mysql.written (id INT PRIMARY KEY, text LONGTEXT) ENGINE=InnoDB")
-    earlier, worked = len(lasting.evidence(3)), int(lasting.inside(3, f"cat {RUN_DIR}/worked"))
-    epoch = lasting.inside(3, f"cat {RUN_DIR}/epoch")
+    earlier, worked = len(lasting.evidence(3)), int(lasting.state(3, "worked"))
+    epoch = lasting.state(3, "epoch")
     report = rf"mariadbd is working: [1-9]\d* MiB .* \[v1 working galera-3 {epoch}]"
 
     def writes_and_is_reported() -> bool:
@@ -258,16 +257,21 @@ def test_the_disk_writes_of_a_server_that_does_not_serve_are_reported(lasting: M
         eventually("a report", writes_and_is_reported)
     finally:
         lasting.ask(3, "notify", words="--status synced")
-    assert int(lasting.inside(3, f"cat {RUN_DIR}/worked")) > worked
+    assert int(lasting.state(3, "worked")) > worked
 
 
 @pytest.mark.long
 def test_a_member_ends_its_own_hung_shutdown(lasting: Members) -> None:
     lasting.bootstrap(1, 2, 3)
-    assert not lasting.inside(3, f"{SHUTTING_DOWN}; true")
+
+    def is_shutting_down() -> bool:
+        """This is what a server's removal waits for."""
+        return lasting.state(3, "phase") == "stopping" or bool(lasting.state(3, "draining"))
+
+    assert not is_shutting_down()
     lasting.inside(3, "kill -STOP $(pidof mariadbd)")
     docker("kill", "--signal=TERM", lasting.name(3))
-    await_condition("the shutdown", lambda: lasting.inside(3, f"{SHUTTING_DOWN} 2>&-; true"), 30)
+    await_condition("the shutdown", is_shutting_down, 30)
     lasting.stop(3)
     assert "no progress for 60 s" in lasting.evidence(3)
     lasting.bootstrap(1, 2, 3)

@@ -12,7 +12,7 @@ from galera_swarm.cli.client.members import query
 from galera_swarm.cli.operations.drill.ledger import is_alive
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.fake_ssh import FakeServer
-from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, RUN_DIR, Members, docker, eventually
+from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, docker, eventually
 from tests.e2e.ledger import MEMBER_NAME, ask, connect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
@@ -137,8 +137,10 @@ def test_a_member_that_rejects_queries_still_leaves(balancers: Balancers, mode: 
     await_writer(balancers, 1)
 
 
-def login(members: Members, n: int) -> str:
-    return members.inside(n, f"sed -n /^user=/p {RUN_DIR}/login.cnf")
+def local_users(members: Members, n: int) -> set[object]:
+    """Return the accounts with a session on the member's socket, where its supervisor polls."""
+    listed = "SELECT user FROM information_schema.processlist WHERE host = 'localhost'"
+    return {user for (user,) in members.sql(n, listed)}
 
 
 def test_refused_logins_of_our_own_accounts_close_no_session(balancers: Balancers) -> None:
@@ -146,11 +148,11 @@ def test_refused_logins_of_our_own_accounts_close_no_session(balancers: Balancer
     await_writer(balancers, 1)
     with closing(connect(balancers.endpoints[0], members.password, seconds=30)) as held:
         members.sql(1, "ALTER USER galera_swarm_monitor@localhost PASSWORD EXPIRE")
-        eventually("another login", lambda: "root" in login(members, 1))
+        eventually("another login", lambda: "galera_swarm_monitor" not in local_users(members, 2))
         members.sql(2, "SET GLOBAL read_only = ON")
         balancers.await_checks(2, "no read only")
         members.sql(1, "ALTER USER root@localhost ACCOUNT LOCK")
-        eventually("a third login", lambda: "agent" in login(members, 3))
+        eventually("a third login", lambda: "galera_swarm_agent" in local_users(members, 3))
         members.sql(3, "SET GLOBAL read_only = ON")
         balancers.await_checks(3, "no read only")
         members.sql(1, "ALTER USER galera_swarm_agent ACCOUNT LOCK")

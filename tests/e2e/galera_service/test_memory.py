@@ -57,16 +57,21 @@ def cluster(
         yield members
 
 
+#: Those of the tests before. Each begins with its time.
+EARLIER_INCIDENTS = set[str]()
+
+
 @pytest.fixture
 def members(cluster: Members) -> Members:
     cluster.synced(*NUMBERS)
-    cluster.inside(1, f"rm -f {RUN_DIR}/incident")
+    EARLIER_INCIDENTS.add(cluster.state(1, "incident"))
     hungry_jobs.await_guard(cluster, 1)
     return cluster
 
 
 def incident(members: Members) -> Report:
-    return parse_report(members.inside(1, f"cat {RUN_DIR}/incident", check=False))
+    last = members.state(1, "incident")
+    return parse_report("" if last in EARLIER_INCIDENTS else last)
 
 
 def used_mb(members: Members) -> int:

@@ -19,7 +19,7 @@ from providers.galera import DatabaseUserProvider
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.fake_ssh import FakeServer, fake_stack
-from tests.e2e.galera_service.members import RUN_DIR, Members, cut_off, eventually
+from tests.e2e.galera_service.members import Members, cut_off, eventually
 from tests.e2e.galera_service.script_versions import released
 from tests.e2e.galera_service.stalls import health
 from tests.e2e.releases import OLDEST_TO_UPDATE
@@ -83,7 +83,7 @@ def assert_opens(pair: Members) -> None:
     lower_fence(FENCE, login(pair, "standby"))
     await_answer(pair, MARKED, "NULL")
     for n in (1, 2):
-        eventually("open", lambda n=n: "read-only" not in pair.inside(n, "ls /dev/shm/galera-swarm"))  # type: ignore[misc]
+        eventually("open", lambda n=n: "read_only" not in pair.ask(n, "status")["answer"])  # type: ignore[misc]
     write(pair, "standby")
     define(pair, "standby")
     for user in ("root", "standby", AGENT_USER):
@@ -171,11 +171,11 @@ def test_a_standby_stops_its_replica_without_quorum(pair: Members) -> None:
     raise_fence(FENCE, login(pair, "standby"), 120)
     pair.root_client(1, "CHANGE MASTER TO master_host = '127.0.0.1', master_port = 1; START SLAVE")
     assert is_replicating()
-    run = pair.inside(1, f"cat {RUN_DIR}/epoch")
+    run = pair.state(1, "epoch")
     pair.restart_on_failure(1, 2)
     with cut_off(pair.name(2)):
         eventually("the replica stops", lambda: not is_replicating())
-        assert pair.inside(1, f"cat {RUN_DIR}/epoch") == run
+        assert pair.state(1, "epoch") == run
     pair.synced(1, 2)
     pair.root_client(1, "RESET SLAVE ALL")
     assert_opens(pair)

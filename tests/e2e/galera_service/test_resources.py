@@ -6,7 +6,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests.e2e.galera_service.conftest import closed_at_the_end
-from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, RUN_DIR, Ledger, Members, docker, eventually
+from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Ledger, Members, docker, eventually
 from tests.e2e.galera_service.stalls import health
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
@@ -50,12 +50,11 @@ def await_report(members: Members, lacking: str) -> None:
 @pytest.mark.parametrize("signal", ["KILL", "STOP"])
 def test_a_supervisor_that_dies_or_hangs_restarts_its_member(members: Members, signal: str) -> None:
     """It does so in the same container. The only peer loses quorum, so both go through an election."""
-    server = f"cat {RUN_DIR}/server_pid"
-    before, restarts = members.inside(2, server), members.evidence(2).count("restarting this member")
+    before, restarts = members.state(2, "server_pid"), members.evidence(2).count("restarting this member")
     members.signal_supervisor(2, signal)
     eventually("the restart", lambda: members.evidence(2).count("restarting this member") > restarts, 40)
     members.synced(*NUMBERS)
-    assert members.inside(2, server) != before
+    assert members.state(2, "server_pid") != before
     assert not members.inside(2, f"ls -d /proc/{before}", check=False)
 
 
@@ -69,7 +68,7 @@ def test_no_processes(members: Members) -> None:
 
 
 def take_descriptors(members: Members) -> None:
-    members.inside(2, f"gosu mysql prlimit --pid $(cat {RUN_DIR}/server_pid) --nofile=12:")
+    members.inside(2, f"gosu mysql prlimit --pid {members.state(2, 'server_pid')} --nofile=12:")
 
 
 def test_no_file_descriptors(members: Members) -> None:

@@ -23,8 +23,6 @@ from tests.e2e.galera_service.stalls import frozen_appliers, health
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 NUMBERS = (1, 2, 3)
-REASON_FILE = "/dev/shm/galera-swarm/reason"
-INCIDENT_FILE = "/dev/shm/galera-swarm/incident"
 #: Without the watchdog a stall never ends. `make faults` measures against the targets of 5 s and 10 s.
 LIMIT_SECONDS = 40.0
 #: Well beyond the time after which a stalled member is restarted.
@@ -65,14 +63,14 @@ def members(cluster: Members) -> Iterator[Members]:
     yield cluster
     make_room(cluster, *NUMBERS)
     for n in NUMBERS:
-        if code(cluster, n, INCIDENT_FILE):
+        if code(cluster, n, "incident"):
             cluster.stop(n)
             cluster.start(n)
             cluster.synced(*NUMBERS)
 
 
-def code(members: Members, n: int, file: str = REASON_FILE) -> str:
-    return parse_report(members.inside(n, f"cat {file}", check=False)).code
+def code(members: Members, n: int, report: str = "reason") -> str:
+    return parse_report(members.state(n, report)).code
 
 
 def await_relief(members: Members, ledger: Ledger, *stalled: int) -> None:
@@ -140,7 +138,7 @@ def test_a_table_lock_pauses_nobody_and_ends_only_at_a_limit(members: Members) -
         assert [members.sql(n, f"SELECT {IS_LOCKED}") for n in (1, 3)] == [((0,),), ((1,),)]
         leave_free(members, 3, 50)
         eventually("the session is closed", lambda: not is_alive(session), LIMIT_SECONDS)
-    assert code(members, 3, INCIDENT_FILE) == "stalled-lock"
+    assert code(members, 3, "incident") == "stalled-lock"
     make_room(members, 3)
     await_return(members, ledger)
     eventually("flow control", lambda: members.sql(3, f"SELECT {IS_LOCKED}") == ((0,),))
@@ -153,7 +151,7 @@ def test_a_deadlock_of_a_write_lock_and_an_applier_is_not_taken_for_a_dump(membe
         ledger.await_writes(10)
         with pytest.raises(pymysql.OperationalError, match="Lost connection"):
             session.cursor().execute("INSERT INTO ledger.rows_ VALUES (UUID())")
-    assert code(members, 3, INCIDENT_FILE)
+    assert code(members, 3, "incident")
     await_return(members, ledger)
 
 
@@ -168,7 +166,7 @@ def test_a_deadlock_of_lock_tables_and_ddl_ends_although_it_pauses_nobody(member
         eventually("the DDL waits", lambda: bool(members.sql(1, waiting)))
         with pytest.raises(pymysql.OperationalError, match="Lost connection"):
             session.cursor().execute("INSERT INTO dumped.t VALUES (1)")
-    assert code(members, 1, INCIDENT_FILE) == "stalled-lock"
+    assert code(members, 1, "incident") == "stalled-lock"
     members.synced(*NUMBERS)
     assert len({members.sql(n, "SELECT id FROM dumped.t") for n in NUMBERS}) == 1
 
@@ -179,7 +177,7 @@ def test_appliers_that_hang_while_clients_read(members: Members) -> None:
         reader._execute_command(COMMAND.COM_QUERY, reads)  # type: ignore[attr-defined]  # not awaited
         with frozen_appliers(members, 3):
             await_relief(members, ledger, 3)
-    assert code(members, 3, INCIDENT_FILE) == "stalled"
+    assert code(members, 3, "incident") == "stalled"
     await_return(members, ledger)
 
 
@@ -283,5 +281,5 @@ def test_an_sst_under_writes_restarts_nobody(members: Members) -> None:
         members.in_volume(3, "find /var/lib/mysql -mindepth 1 -delete")
         members.start(3)
         members.synced(*NUMBERS)
-    assert [code(members, n, INCIDENT_FILE) for n in NUMBERS] == [""] * 3
+    assert [code(members, n, "incident") for n in NUMBERS] == [""] * 3
     await_return(members, ledger)

@@ -16,7 +16,7 @@ from galera_swarm.cli.client.accounts import take_inventory
 from galera_swarm.cli.operations.repair.accounts import repair_accounts
 from providers.galera.accounts import password_hash
 from providers.galera.sql import ACCESS_DENIED, NoSqlError, sql, values
-from providers.member_login import ROOT_CLIENT
+from providers.members.root_client import ROOT_CLIENT
 from providers.ssh import Completed, Session
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
@@ -92,13 +92,10 @@ class OnServer(Session):
 
 
 #: As commands log in over TCP.
-AGENT = f"""GALERA_TLS_CLIENTS=optional{ROOT_CLIENT} --ssl --host=127.0.0.1 --protocol=tcp \\
+AGENT = f"""{ROOT_CLIENT} --ssl --disable-ssl-verify-server-cert --host=127.0.0.1 --protocol=tcp \\
     -NBe "SHOW SESSION STATUS LIKE 'Ssl_cipher'"
 """
-#: The way in which a member polls its own server.
-LOCAL_TLS_QUERY = (
-    "mariadb --defaults-file=/dev/shm/galera-swarm/monitor.cnf -NBe \"SHOW STATUS LIKE 'Ssl_cipher'\""
-)
+CIPHER = "SHOW SESSION STATUS LIKE 'Ssl_cipher'"
 
 
 @pytest.mark.parametrize(
@@ -123,7 +120,9 @@ def test_clients_without_tls_are_refused_for_as_long_as_that_is_wanted(
         with sql(OnServer(members.address(1)), 3306, members.password) as connection:
             assert values(connection, "SHOW STATUS LIKE 'wsrep_ready'") == {"wsrep_ready": "ON"}
         assert members.inside(1, AGENT).startswith("Ssl_cipher")
-        assert members.inside(1, LOCAL_TLS_QUERY).split() == ["Ssl_cipher"], "let in, and without a handshake"
+        assert members.ask(1, "read", statement=CIPHER) == {"rows": [["Ssl_cipher", ""]]}, (
+            "let in, and without a handshake"
+        )
         assert "wsrep_ready" in members.root_client(1, "SHOW STATUS LIKE 'wsrep_ready'")
 
     members.start(1, permit="permit-1")

@@ -10,7 +10,6 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 NEXT = "mariadb:11.8"
 #: Asks MariaDB's own tool, whose exit status 1 means yes.
 IS_UPGRADED = """
-[ "$(cat /dev/shm/galera-swarm/tables)" = fit ] || exit
 ! ls /var/lib/mysql/mysql/galera_swarm_upgrade* 2>&- || exit
 export MYSQL_PWD="$(cat /run/secrets/galera_root_password)"
 mariadb-upgrade --user=root --check-if-upgrade-is-needed >&2 || echo yes
@@ -19,7 +18,8 @@ mariadb-upgrade --user=root --check-if-upgrade-is-needed >&2 || echo yes
 
 def upgraded(members: Members, n: int) -> None:
     """Waits until the system tables match the server's release, and the upgrade has left nothing behind."""
-    eventually(f"galera-{n}'s own tables fit", lambda: members.inside(n, IS_UPGRADED, check=False) == "yes")
+    eventually(f"galera-{n}'s own tables fit", lambda: members.state(n, "tables") == "fit")
+    eventually(f"galera-{n} is upgraded", lambda: members.inside(n, IS_UPGRADED, check=False) == "yes")
     accounts = "SELECT COUNT(*) FROM mysql.global_priv WHERE User = 'galera_swarm_upgrade'"
     assert members.sql(n, accounts) == ((0,),)
 

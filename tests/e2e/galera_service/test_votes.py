@@ -22,7 +22,7 @@ def paused(members: Members, n: int) -> Iterator[None]:
 
 
 def kill_mariadbd(members: Members, n: int) -> None:
-    members.inside(n, "kill -9 $(cat /dev/shm/galera-swarm/server_pid)", check=False)
+    members.kill_server(n)
     eventually("the container's end", lambda: not members.running(n))
 
 

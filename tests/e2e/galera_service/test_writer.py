@@ -12,7 +12,7 @@ from galera_swarm.cli.operations.drill.ledger import is_alive
 from galera_swarm.services.agent_common.login import AGENT_USER
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
-from tests.e2e.galera_service.members import Members, cut_off, docker, eventually
+from tests.e2e.galera_service.members import ASK_STATE, Members, cut_off, docker, eventually
 from tests.e2e.galera_service.stalls import health
 from tests.e2e.ledger import Endpoint, Ledger, ask, connect
 
@@ -73,13 +73,13 @@ def test_a_client_that_connects_while_there_is_no_writer_waits_for_the_next(bala
     """That happens when a load balancer has the old writer's answer, but not yet the new one's."""
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
-    drain = "/dev/shm/galera-swarm/draining"
+    notify = "/opt/galera-swarm/notify --status"
     with Ledger(balancers.endpoints, members.password, name="gap", pings=True) as ledger:
         writes(ledger, 20)
         held = [connect(endpoint, members.password) for endpoint in balancers.endpoints]
         # Longer than the 0.5 s in which a load balancer notices. The next claim comes up to 0.4 s later, and
         # must also be noticed before a client's timeout of 2 s.
-        gap = f"echo leaving >{drain}.new; mv {drain}.new {drain}; sleep 0.8; rm {drain}"
+        gap = f"{notify} joined; sleep 0.8; {notify} synced"
         withdrawn = subprocess.Popen(["docker", "exec", members.name(number), "bash", "-c", gap])
         while withdrawn.poll() is None:
             for endpoint in balancers.endpoints:
@@ -117,7 +117,7 @@ def test_members_that_stop_gracefully_refuse_no_write(balancers: Balancers) -> N
 def test_a_second_stop_signal_does_not_interrupt_the_drain(balancers: Balancers) -> None:
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
-    twice = "kill 1; until [ -e /dev/shm/galera-swarm/draining ]; do sleep 0.02; done; kill 1"
+    twice = f"""kill 1; while {ASK_STATE} | grep -q '"draining": ""'; do sleep 0.02; done; kill 1"""
     with Ledger(balancers.endpoints, members.password, name="twice", pings=True) as ledger:
         writes(ledger, 100)
         members.inside(number, twice)

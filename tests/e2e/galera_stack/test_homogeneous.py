@@ -4,6 +4,8 @@ The tests of this module share one stack and run in order; each leaves all its m
 """
 
 import functools
+import json
+import shlex
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -16,7 +18,7 @@ from tests.e2e.differences import is_found_and_repaired
 from tests.e2e.encryption import believes, changes_over_and_back
 from tests.e2e.ended_certificates import all_ended
 from tests.e2e.galera_service.authority import Authority
-from tests.e2e.galera_service.members import RUN_DIR
+from tests.e2e.galera_service.members import ASK_STATE
 from tests.e2e.homogeneous import PATIENCE, deployed, histories, on_manager, stopped
 from tests.e2e.ledger import synced
 from tests.e2e.promotion import frozen, promoted_while_two_are_frozen
@@ -131,11 +133,14 @@ def test_certificates_of_equal_members_have_expired(
 def test_a_killed_container_is_evicted_before_it_is_suspected(cluster: Cluster) -> None:
     """Its address on the overlay network goes with it, so its Galera port is silent instead of closed."""
     *survivors, victim = cluster.members
-    list_files = "docker exec $(docker ps -q --filter {}) cat " + f"{RUN_DIR}/lifelines || :"
 
     def have_lifelines() -> bool:
-        listings = (cluster.on(member, list_files.format(of_service(member))) for member in survivors)
-        return all(len(listing.split()) == 2 for listing in listings)
+        ask = f"bash -c {shlex.quote(ASK_STATE)}"
+        replies = (
+            cluster.on(member, f"docker exec $(docker ps -q --filter {of_service(member)}) {ask} || :")
+            for member in survivors
+        )
+        return all(reply and len(json.loads(reply)["lifelines"].split()) == 2 for reply in replies)
 
     def logged(words: str) -> int:
         return sum(cluster.log(member).count(words) for member in survivors)

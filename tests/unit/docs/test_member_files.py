@@ -7,6 +7,7 @@ from dataclasses import fields
 from pathlib import Path
 
 from galera_swarm.services.supervisor import run_files
+from galera_swarm.services.supervisor.control.accounts import Accounts
 from galera_swarm.services.supervisor.control.recovery import Operator
 from galera_swarm.services.supervisor.control.status import Status
 from galera_swarm.services.supervisor.lifecycle.notifications import Notifications
@@ -26,7 +27,7 @@ def table_under(heading: str) -> list[list[list[str]]]:
 
 def served_requests() -> dict[str, list[str]]:
     """Return each one's arguments. The wiring is read, since running it would open ports."""
-    methods = {**vars(Operator), **vars(Status), **vars(Notifications)}
+    methods = {**vars(Operator), **vars(Status), **vars(Notifications), **vars(Accounts)}
     (handlers,) = (
         node
         for node in ast.walk(ast.parse(inspect.getsource(life)))

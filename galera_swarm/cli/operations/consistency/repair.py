@@ -9,18 +9,12 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from galera_swarm.cli.client.consistency import Incident, findings_in
-from galera_swarm.cli.client.members import (
-    SSH_SECONDS,
-    Answer,
-    Member,
-    ask,
-    members_of,
-    query_all,
-)
+from galera_swarm.cli.client.members import SSH_SECONDS, Answer, Member, members_of, query_all
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.services.agent_common.masking import printable
 from galera_swarm.workstation.errors import PartlyDoneError
+from providers.members.requests import ask
 from providers.patience import Patience
 from providers.ssh import connect
 

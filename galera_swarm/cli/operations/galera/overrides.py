@@ -8,13 +8,14 @@ data that was shown, so it has no effect on another cluster UUID or position. `s
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from galera_swarm.cli.client.members import ask, members_of
+from galera_swarm.cli.client.members import members_of
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.galera.dialogue import Confirm, ask_again, must_agree, print_line, show
 from galera_swarm.cli.operations.galera.evidence import Evidence
 from galera_swarm.cli.operations.galera.verdict import objections, require_no_primary, unreachable_warnings
 from galera_swarm.services.supervisor.election.winner import SCHEMA_CHANGE_RANKS
+from providers.members.requests import ask
 from providers.ssh import connect
 
 #: The timeout for the member to act on an override; it gives up earlier.

@@ -8,11 +8,12 @@ import sys
 from collections.abc import Callable
 from getpass import getpass
 
-from galera_swarm.cli.client.members import Member, ask, members_of
+from galera_swarm.cli.client.members import Member, members_of
 from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.galera.dialogue import Confirm, ask_again, must_agree, print_line, show
 from galera_swarm.cli.operations.galera.verdict import judge
+from providers.members.requests import ask
 from providers.ssh import connect
 
 #: The timeout for the promotion; its script gives up earlier.

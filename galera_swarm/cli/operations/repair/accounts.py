@@ -8,10 +8,11 @@ from collections.abc import Callable, Collection, Iterator
 
 from galera_swarm.cli.client.accounts import Account, Inventory, administer, literal, take_inventory
 from galera_swarm.cli.client.hosts import Host
-from galera_swarm.cli.client.members import QUERY_SECONDS, SSH_SECONDS, failure_of, in_member
+from galera_swarm.cli.client.members import SSH_SECONDS
 from galera_swarm.cli.operations.repair.plan import Plan, Repair
 from providers.galera import grants
 from providers.galera.accounts import password_hash
+from providers.members.requests import QUERY_SECONDS, failure_of, in_member
 from providers.ssh import Session, connect
 
 _UNLIMITED = "MAX_QUERIES_PER_HOUR 0 MAX_CONNECTIONS_PER_HOUR 0 MAX_USER_CONNECTIONS 0"

@@ -7,11 +7,12 @@ replication agent in charge (the holder) does the work.
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 
-from galera_swarm.cli.client.members import SSH_SECONDS, Member, failure_of, in_member, members_of, query_all
+from galera_swarm.cli.client.members import SSH_SECONDS, Member, members_of, query_all
 from galera_swarm.cli.client.outputs import Outputs, has_one_writer
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.replication.agents import Agents
-from providers.member_login import ROOT_CLIENT
+from providers.members.requests import failure_of, in_member
+from providers.members.root_client import ROOT_CLIENT
 from providers.patience import NotYet, Patience
 from providers.replication import AgentReport
 from providers.ssh import Completed, connect

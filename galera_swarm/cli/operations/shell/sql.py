@@ -31,7 +31,7 @@ from galera_swarm.cli.operations.shell.script import Command, LocalLoad, Piece, 
 from galera_swarm.cli.operations.shell.ssh import is_interactive
 from galera_swarm.services.agent_common import dumps
 from providers.containers import require_container
-from providers.member_login import ROOT_CLIENT
+from providers.members.root_client import ROOT_CLIENT
 from providers.ssh import SshError, UnreachableError
 
 #: Runs in the container with the client's options as arguments.

@@ -1,20 +1,22 @@
-"""Describes the member for `galera-swarm status` and the other commands."""
+"""Describes the member for commands and providers."""
 
 import time
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from dataclasses import asdict, dataclass, replace
+from typing import Any
 
 from galera_swarm.services.agent_common.login import AGENT_USER
 from galera_swarm.services.supervisor import findings, sql
-from galera_swarm.services.supervisor.control.requests import Reply
+from galera_swarm.services.supervisor.control.requests import RefusedError, Reply
 from galera_swarm.services.supervisor.data.kept import KeptData
 from galera_swarm.services.supervisor.data.own_answer import OwnAnswer
 from galera_swarm.services.supervisor.sql import Login, Session, SqlError
 
 _STATEMENTS = (
     "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_last_committed',"
-    " 'wsrep_local_state_comment', 'wsrep_cluster_size', 'wsrep_cluster_state_uuid')",
+    " 'wsrep_local_state_comment', 'wsrep_cluster_size', 'wsrep_cluster_state_uuid',"
+    " 'wsrep_provider_version')",
     "SELECT 'version', VERSION()",
     "SHOW GLOBAL VARIABLES LIKE 'wsrep_desync'",
 )
@@ -31,14 +33,26 @@ class Status:
     logins: Sequence[Login]
     blocking_ddl: Callable[[], findings.BlockingDdl | None]
 
+    def in_memory(self) -> dict[str, str]:
+        """This touches neither the volume nor the server, so it also answers while they hang."""
+        state = self.own.state
+        return {
+            **{"phase": state.activity, "reason": state.reason, "incident": state.incident},
+            **{"view_now": state.view_now, "tables": state.tables, "draining": state.drain},
+            **{"worked": str(state.worked), "epoch": state.epoch, "server_pid": str(state.server_pid or "")},
+            "lifelines": " ".join(sorted(state.lifelines)),
+        }
+
+    def read(self, statement: str) -> Reply:
+        try:
+            return {"rows": [list(map(str, row)) for row in self._rows([statement], 10)]}
+        except SqlError as exc:
+            raise RefusedError(sql.error_text(exc)) from exc
+
     def describe(self, *, with_tables: bool = False) -> Reply:
         """The member's own state is stale while its server hangs, so that is asked too."""
-        state, answer = self.own.state, self.own.answer()
-        facts = {
-            **{"phase": state.activity, "reason": state.reason, "view_now": state.view_now},
-            **{"incident": state.incident, "worked": str(state.worked)},
-            **{key: answer[key] for key in ("read_only", "writer") if key in answer},
-        }
+        answer = self.own.answer()
+        facts = self.in_memory() | {key: answer[key] for key in ("read_only", "writer") if key in answer}
         reply = {"answer": answer, "incidents": [asdict(incident) for incident in self.kept.incidents()]}
         try:
             facts |= self._settled_variables()
@@ -58,6 +72,10 @@ class Status:
         return found
 
     def variables(self, seconds: float = 4) -> dict[str, str]:
+        """Raises SqlError."""
+        return dict(self._rows(_STATEMENTS, seconds))
+
+    def _rows(self, statements: Sequence[str], seconds: float) -> list[tuple[Any, ...]]:
         """A refusal may concern only one account. Raises the first SqlError."""
         root, mysql, errors = self.logins[0], self.logins[-1], []
         for login in (replace(mysql, user=sql.MONITOR_USER), root, replace(root, user=AGENT_USER)):
@@ -65,7 +83,7 @@ class Status:
                 with closing(
                     self.connect([replace(login, on_socket=not self.own.state.is_crowded)], seconds)
                 ) as session:
-                    return dict(row for statement in _STATEMENTS for row in session.rows(statement))
+                    return [row for statement in statements for row in session.rows(statement)]
             except SqlError as exc:
                 errors.append(exc)
                 if not sql.is_refusal(exc):

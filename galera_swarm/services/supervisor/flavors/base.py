@@ -42,8 +42,6 @@ class Flavor(ABC):
     #: These override the user's, and those of the next are for the SST's script.
     own_options: ClassVar[Sequence[str]]
     transfer_options: ClassVar[Sequence[str]]
-    #: These are for the clients that ask the server about its state.
-    monitor_options: ClassVar[Sequence[str]] = ()
 
     def __init__(self, settings: Settings, paths: Paths, version: str = "") -> None:
         self.settings, self.paths, self.version, self.series = settings, paths, version, series_of(version)

@@ -58,8 +58,6 @@ class MariaDb(Flavor):
         *("[mariabackup]", "loose-ssl-verify-server-cert=0"),
         *("[sst]", "sst-syslog=-1", "sockopt=,pf=ip4,retry=120,interval=0.25"),
     )
-    #: From 11.4 on, a client would negotiate TLS even on the socket, which counts as secure without it.
-    monitor_options = ("skip-ssl",)
 
     def default_options(self) -> list[str]:
         size = self.settings.sizes.get

@@ -1,4 +1,4 @@
-"""The session that polls the server, and the logins that it passes on to the image's programs."""
+"""The session that polls the server, and the login that it passes on to the image's programs."""
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -8,9 +8,9 @@ from typing import Any
 import pymysql
 
 from galera_swarm.services.agent_common.client_options import UNVERIFIED, login_options
-from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT
+from galera_swarm.services.agent_common.login import EXTRA_PORT
 from galera_swarm.services.supervisor.polling.answers import STATEMENTS, Down, Failure, Poll, parse_status
-from galera_swarm.services.supervisor.run_files import CROWDED, OTHER_LOGIN
+from galera_swarm.services.supervisor.run_files import CROWDED
 from galera_swarm.services.supervisor.sql import Login, SqlError
 from galera_swarm.services.supervisor.state import State
 
@@ -70,9 +70,7 @@ class Client:
             for statement in STATEMENTS:
                 cursor.execute(statement)
                 values.update(cursor.fetchall())
-        if login != self._login:
-            self._state.publish(OTHER_LOGIN, "" if login.user == self._monitor.user else self._options(login))
-            self._login = login
+        self._login = login
         return parse_status(values)
 
     def _disconnect(self) -> None:
@@ -101,13 +99,9 @@ class Client:
         return root
 
     def _options(self, login: Login) -> str:
-        """Return an option file for the image's clients. The agents' account needs TLS even on the socket."""
-        lines = login_options(login.user, login.password)
-        if not login.on_socket:
-            lines += ["host=127.0.0.1", f"port={EXTRA_PORT}"]
-        if self._has_tls and (login.user == AGENT_USER or not login.on_socket):
-            lines += [UNVERIFIED, "ssl"]
-        return "\n".join(lines)
+        """Return an option file that takes the image's clients to the extra port."""
+        lines = [*login_options(login.user, login.password), "host=127.0.0.1", f"port={EXTRA_PORT}"]
+        return "\n".join([*lines, *[UNVERIFIED, "ssl"] * self._has_tls])
 
 
 def _is_timeout(error: SqlError) -> bool:

@@ -12,9 +12,8 @@ from galera_swarm.services.supervisor.flavors.base import Flavor, server_version
 from galera_swarm.services.supervisor.flavors.choice import flavor_of
 from galera_swarm.services.supervisor.flavors.options import write_options
 from galera_swarm.services.supervisor.priority import become_mysql, set_nice
-from galera_swarm.services.supervisor.run_files import CROWDED, MONITOR_LOGIN, OTHER_LOGIN, RunFiles
+from galera_swarm.services.supervisor.run_files import CROWDED, ROOT_LOGIN, RunFiles
 from galera_swarm.services.supervisor.settings import Paths, Settings
-from galera_swarm.services.supervisor.sql import MONITOR_USER
 from galera_swarm.services.supervisor.volume import Volume
 
 #: Busy sessions must not delay the health answers.
@@ -30,7 +29,7 @@ def prepare(settings: Settings, paths: Paths) -> Flavor:
     become_mysql()
     flavor = flavor_of(settings, paths, server_version())
     write_options(flavor)
-    _write_monitor_login(flavor)
+    write_root_login(flavor)
     link_former_names(paths.zones)
     return flavor
 
@@ -48,20 +47,12 @@ def _make_directories(paths: Paths) -> None:
             os.chown(directory, user.pw_uid, user.pw_gid)
 
 
-def _write_monitor_login(flavor: Flavor) -> None:
-    """Providers ask the server with it. polling/client.py fills the files that it includes."""
+def write_root_login(flavor: Flavor) -> None:
+    """The login for the extra port wins, while polling/client.py has written one."""
     paths, files = flavor.paths, RunFiles(flavor.paths.run)
-    crowded = [CROWDED] * flavor.has_extra_port
-    for name in (*crowded, OTHER_LOGIN):
-        files.write(name, "")
-    lines = [
-        *(
-            *LOCAL_READS,
-            "[client]",
-            *flavor.monitor_options,
-            *(f"!include {paths.run / name}" for name in crowded),
-        ),
-        *(*login_options(MONITOR_USER, paths.secret("monitor_password")), f"socket={paths.socket}"),
-        *(*[UNVERIFIED] * bool(flavor.settings.tls_clients), f"!include {paths.run / OTHER_LOGIN}"),
-    ]
-    files.write(MONITOR_LOGIN, "\n".join(lines))
+    lines = [*LOCAL_READS, *login_options("root", paths.secret("root_password")), f"socket={paths.socket}"]
+    lines += [UNVERIFIED] * bool(flavor.settings.tls_clients)
+    if flavor.has_extra_port:
+        files.write(CROWDED, "")
+        lines.append(f"!include {paths.run / CROWDED}")
+    files.write(ROOT_LOGIN, "\n".join(lines))

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from galera_swarm.services.supervisor.bootstrap.initial import InitialBootstrap
+from galera_swarm.services.supervisor.control.accounts import Accounts
 from galera_swarm.services.supervisor.control.recovery import Operator
 from galera_swarm.services.supervisor.control.requests import Requests
 from galera_swarm.services.supervisor.data.recovery import Recovery
@@ -115,9 +116,11 @@ def _serve_requests(parts: Parts, stop: Callable[[], object]) -> Operator:
         are_tables_current=parts.flavor.are_tables_current,
         sync_volume=parts.state.volume.sync_all,
     )
+    accounts = Accounts(parts.paths, parts.session)
     requests = Requests(
         {
             **{"notify": notifications.handle, "status": parts.status.describe},
+            **{"state": parts.status.in_memory, "read": parts.status.read, "logins": accounts.try_logins},
             **{"override": operator.override, "promote": operator.promote, "resync": operator.resync},
             **{"transfers": operator.transfers, "acknowledge": operator.acknowledge},
         }

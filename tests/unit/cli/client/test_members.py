@@ -6,12 +6,13 @@ from pathlib import Path
 import pytest
 
 from galera_swarm.cli.client.consistency import Incident
-from galera_swarm.cli.client.members import Reply, answer_in, ask, failure_of, query
-from galera_swarm.cli.client.older_members import reply_in
+from galera_swarm.cli.client.members import answer_in, query
 from providers.containers import NOT_RUNNING
+from providers.members.older import reply_in
+from providers.members.requests import Reply, ask, failure_of
 from providers.ssh import Completed
-from tests.unit.cli.client.fake_container import FakeContainer
 from tests.unit.cli.operations.fake_galera import FakeServer, completed, replied
+from tests.unit.providers.members.fake_container import FakeContainer
 
 INCIDENT = {"time": 5, "is_new": True, "data": "kept", "position": "u:7", "votes": "", "statement": "DROP t"}
 STATUS = {
@@ -53,6 +54,7 @@ def test_a_request_arrives_unchanged_as_one_line(tmp_path: Path, password: str) 
 def test_a_request_that_is_not_carried_out(tmp_path: Path, client: str, failure: str, status: int) -> None:
     reply = asked(tmp_path, client)
     assert (reply.failure, reply.exit_status) == (failure, status)
+    assert reply.is_silent == (failure != "it is parked")
 
 
 def test_a_status_becomes_an_answer() -> None:

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from galera_swarm.cli.client.variables import READ, Changed, changed_variables, variable_warning
+from galera_swarm.cli.client.variables import READ, Changed, changed_variables, options_in, variable_warning
 from galera_swarm.workstation.checkout import SOURCE
 
 
@@ -55,3 +55,8 @@ def test_what_the_replication_agent_sets_is_not_reported() -> None:
     (exempt,) = re.findall(r"NOT REGEXP '(.*)'", READ)
     assert names
     assert [name for name in names if not re.search(exempt, name)] == []
+
+
+def test_the_last_option_of_a_name_wins() -> None:
+    lines = ["--max_connections=1", "--skip-ssl", "--init_connect=SET a=1", "rest", "--max_connections=2"]
+    assert options_in(lines) == {"max_connections": "2", "skip-ssl": "ON", "init_connect": "SET a=1"}

@@ -6,8 +6,8 @@ import shlex
 from typing import Any
 
 from galera_swarm.cli.client.members import Answer, Member, answer_in
-from galera_swarm.cli.client.older_members import reply_in
 from galera_swarm.cli.operations.galera.evidence import Evidence
+from providers.members.older import reply_in
 from providers.ssh import Completed, Session, Target
 
 UUID, OTHER = "5d0c1f3e-aaaa-4bbb-8ccc-0123456789ab", "77777777-aaaa-4bbb-8ccc-0123456789ab"

@@ -11,6 +11,7 @@ from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.member_services import await_stopped
 from galera_swarm.cli.operations.patch.rolling import await_ready
 from providers import patience
+from tests.unit.cli.operations.fake_galera import replied
 from tests.unit.providers.galera.fake_server import FakeClock
 
 
@@ -44,7 +45,7 @@ def test_resync_reports_a_transfer_that_keeps_failing(
 def test_a_stop_is_awaited_while_it_works(clock: FakeClock, works: int, left: str | None) -> None:
     fake_server = Mock()
     fake_server.must = lambda *_, **__: "container" * (clock.now < 1000)
-    fake_server.run = lambda _, timeout_seconds: Mock(stdout=str(min(clock.now, works)))
+    fake_server.run = lambda *_, **__: replied(worked=str(min(clock.now, works)))
     assert await_stopped({"galera-1": fake_server}, 120) == left
 
 

@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from importlib.resources import files
 from pathlib import Path
 
 import pytest
@@ -50,6 +51,17 @@ def test_a_bundle_fits_into_a_docker_config(name: str) -> None:
 
 def test_the_tests_run_the_files_that_members_get_and_the_trial(inside: Path) -> None:
     assert files_in(inside) == files_in(program_dir()) - {TRIAL}
+
+
+def test_a_backup_agent_cannot_be_taken_for_a_member(tmp_path: Path) -> None:
+    """It has a member's volume and files, and would never reply. Only the start of its script runs here."""
+    into = tmp_path / "inside"
+    for file in member_bundles().values():
+        Path(file.path.replace(INSIDE, str(into))).write_text(str(file.content).replace(INSIDE, str(into)))
+    agent = (files("galera_swarm.services") / "backup/agent").read_text()
+    start = agent[: agent.index("\ntrap ")]
+    subprocess.run(["bash", "-c", start.replace(INSIDE, str(into))], check=True, timeout=60)
+    assert files_in(program_dir()) - files_in(into) == {TRIAL, "ask"}
 
 
 @pytest.mark.parametrize("module", ["__main__", "for_agents"])

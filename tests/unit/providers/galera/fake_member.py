@@ -66,7 +66,7 @@ class FakeMember:
         self.kilobytes = lambda: 1024
         self.work: Callable[[], list[tuple[str, str, str]]] = lambda: [("1 MiB", "galera-1", "start")]
         self.spec = "spec-1"
-        self.tables: list[tuple[float, str]] = [(0, "fit")]
+        self.tables: list[tuple[float, str | None]] = [(0, "fit")]
         self.to_be_upgraded: list[str] = []
         self.resumed: list[float] = []
         self.rolled = FakeRolledMember()

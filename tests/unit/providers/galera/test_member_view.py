@@ -11,7 +11,6 @@ from providers.galera.member_view import (
     resume_roll,
     sql_view,
 )
-from providers.ssh import CommandFailedError
 from providers.swarm.docker_view import SERVER_LABEL, Node
 from tests.unit.providers.fake_manager import FakeManager
 
@@ -34,11 +33,22 @@ def test_data_kilobytes(answer: str, kilobytes: int) -> None:
     assert data_kilobytes(FakeManager(answer), "c") == kilobytes
 
 
-def test_a_missing_container_does_not_count_as_current_system_tables() -> None:
-    """A member that reports nothing, like other flavors, passes. One that does not answer is retried."""
-    assert own_tables(FakeManager(""), "c") == ""
-    with pytest.raises(CommandFailedError, match=r"system tables .* No such container"):
-        own_tables(FakeManager("", exit_status=1, stderr="Error: No such container: c"), "c")
+@pytest.mark.parametrize(
+    ("output", "status", "tables"),
+    [
+        ('JSON\n{"tables": "behind"}', 0, "behind"),
+        ("tables=failed 3 a=b\n", 0, "failed 3 a=b"),
+        ('JSON\n{"tables": ""}', 0, ""),
+        ("JSON\n", 0, None),
+        ("JSON\n", 124, None),
+        ("", 1, None),
+    ],
+    ids=["asked", "older member", "reports nothing", "no reply", "hangs", "no container"],
+)
+def test_unknown_system_tables_differ_from_unreported_ones(
+    output: str, status: int, tables: str | None
+) -> None:
+    assert own_tables(FakeManager(output, exit_status=status), "c") == tables
 
 
 def test_sql_view_of_a_joiner_that_says_little(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -149,7 +159,7 @@ def test_members_that_are_missing_only_until_the_upgrade_reaches_them(
 ) -> None:
     manager = FakeManager("".join(f"galera-{n} {image}\n" for n, image in enumerate(images, 1)))
     members = ",".join(f"aaaa/galera-{n}/10.0.0.{n}:3306" for n in present)
-    member = FakeManager(f"bd20a5df {members}\n")
+    member = FakeManager(f'JSON\n{{"view_now": "bd20a5df {members}"}}')
     assert awaits_upgrade(manager, member, "c", "galera", "galera-1") == later
 
 

@@ -5,7 +5,6 @@ from pathlib import Path
 import pytest
 
 from galera_swarm.services.supervisor.reports import Reports
-from galera_swarm.services.supervisor.run_files import RunFiles
 from galera_swarm.services.supervisor.state import State
 from galera_swarm.services.supervisor.volume import Volume
 from providers.galera.reports import Report, parse_report
@@ -30,12 +29,12 @@ def test_a_line_is_parsed(line: str, code: str, text: str) -> None:
     assert parse_report(line) == Report(code=code, text=text)
 
 
-def test_a_reason_is_one_line_in_the_log_and_in_its_file(
+def test_a_reason_is_one_line_in_the_log_and_in_the_state(
     tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    state = State("galera-1", Volume(tmp_path), tmp_path / "log", publish=RunFiles(tmp_path).publish)
+    state = State("galera-1", Volume(tmp_path), tmp_path / "log")
     Reports(state).set_reason("server-exited", "100% [v1 primary]\nsecond \\n line")
     wanted = Report(code="server-exited", text="100% [v1 primary] second \\n line")
-    assert parse_report(capfd.readouterr().out) == parse_report((tmp_path / "reason").read_text()) == wanted
+    assert parse_report(capfd.readouterr().out) == parse_report(state.reason) == wanted
     Reports(state).clear_reason("primary", "is Primary")
-    assert not (tmp_path / "reason").exists()
+    assert not state.reason

@@ -248,6 +248,12 @@ def test_an_update_waits_again(member: FakeMember, clock: FakeClock) -> None:
     assert clock.now >= 5.0
 
 
+def test_the_next_member_waits_while_the_supervisor_is_silent(member: FakeMember, clock: FakeClock) -> None:
+    member.tables = [(0, None), (20, "fit")]
+    created()
+    assert 20 <= clock.now < 30
+
+
 def test_the_next_member_waits_until_the_servers_own_tables_fit(member: FakeMember, clock: FakeClock) -> None:
     member.tables = [(0, "behind"), (12, "fit")]
     created()

@@ -1,5 +1,6 @@
 """The results of validating a configuration: accepted, refused with its line, or not validated at all."""
 
+import json
 from pathlib import Path
 from typing import Any
 
@@ -21,14 +22,16 @@ IMAGE = f"mariadb:10.11@sha256:{'0' * 64}"
 MY_CNF = "[mysqld]\nmax_allowed_packet = 64M\nssl_passphrase = 'hush hush'\n"
 _DOCKER = r"""#!/bin/sh
 root=${0%/*}
+data='{"rows": [["innodb_page_size=16384 lower_case_table_names=0"]]}'
 printf '%s\n' "$*" >>"$root/calls"
 case $1 in
 volume) [ "$2" = inspect ] && echo "$root/volumes/$5" || ls "$root/volumes" ;;
 ps) case "$*" in *galera-swarm.trial*) echo left ;; *) cat "$root/running" 2>/dev/null ;; esac ;;
 exec)
     case "$*" in
-    *--version*) cat "$root/member" ;;
-    *) echo 'innodb_page_size=16384 lower_case_table_names=0' ;;
+    *--version*) cat "$root/version" ;;
+    *'bash -c'*) cat "$root/looked" ;;
+    *) echo JSON; grep -q '"request": "read"' && echo "$data" || cat "$root/member" ;;
     esac ;;
 inspect) printf 'image\tmariadb:11.8@sha256:1\n' ;;
 run)
@@ -74,9 +77,10 @@ def run(server: FakeServer) -> str:
 def runs(server: FakeServer, version: str, state: str = "Synced") -> None:
     """Give the server a running member with this version and state."""
     (server.root / "running").write_text("member\n")
-    facts = {"server": f"{version}-MariaDB", "wsrep_provider_version": "4.23(r1)"}
-    facts |= {"wsrep_local_state_comment": state, "wsrep_cluster_status": "Primary", "view": VIEW}
-    (server.root / "member").write_text("".join(f"{key}\t{value}\n" for key, value in facts.items()))
+    (server.root / "version").write_text(f"/usr/sbin/mariadbd  Ver {version}-MariaDB for debian-linux-gnu\n")
+    facts = {"wsrep_provider_version": "4.23(r1)", "view_now": f"uuid {VIEW}"}
+    facts |= {"wsrep_local_state_comment": state, "wsrep_cluster_status": "Primary"}
+    (server.root / "member").write_text(json.dumps({"facts": facts}))
 
 
 def props(network: FakeNetwork, **more: Any) -> dict[str, Any]:
@@ -212,6 +216,8 @@ def test_all_members_versions_are_checked_before_an_upgrade(
     assert outs["writer"] == "galera-2"
     runs(network.servers[1], "10.11.14", "Joined")
     assert "galera-2 is Joined, Primary; no member was touched" in refused(network)
+    (network.servers[1].root / "member").write_text("")
+    assert "galera-2 does not accept SQL; no member was touched" in refused(network)
     runs(network.servers[2], "11.8.6")
     assert "older than what galera-3 has run, MariaDB 11.8.6 with Galera 4.23" in refused(network)
     assert "set database.image to mariadb:11.8, or to a newer one" in refused(network)
@@ -307,8 +313,7 @@ def test_system_versioned_tables_are_checked_before_crossing_11_5(network: FakeN
         set_output(server, "good by 11.8.6-MariaDB 4.24(r2)")
     assert "which also applies a pending root password" in refused(network)
     for server in network.servers:
-        with (server.root / "member").open("a") as answer:
-            answer.write("looked\tyes\n")
+        (server.root / "looked").write_text("looked\tyes\n")
     assert TriedConfigurationProvider().create(props(network))
 
 

@@ -124,6 +124,14 @@ def _join(server: FakeServer, _found: re.Match[str], stdin: str) -> str:
     return _http(200, "")
 
 
+def _member_state(server: FakeServer, _found: re.Match[str], stdin: str) -> str:
+    assert '{"request": "state"}' in stdin
+    now = server.cloud.now
+    state = {"phase": "stopping" if now < server.flushes_until else "joining", "reason": server.reason}
+    state["worked"] = str(int(min(now, server.hangs_from)))
+    return "JSON\n" + json.dumps(state) * (now >= server.is_silent_until)
+
+
 def _http(status: int, message: str) -> str:
     body = json.dumps({"message": message}) + "\n" if message else ""
     return f"HTTP/1.1 {status} Whatever\r\nContent-Type: application/json\r\n\r\n{body}"
@@ -225,11 +233,8 @@ _ANSWERS: list[tuple[str, Callable[[FakeServer, re.Match[str], str], str]]] = [
     (r"docker swarm join-token -q worker", lambda server, _f, _s: _swarm(server).token + "\n"),
     (r"docker system dial-stdio", _join),
     (r"docker swarm leave --force", _leave),
-    (r".*-qx stopping phase.*", lambda server, _f, _s: "worked" * (server.cloud.now < server.flushes_until)),
-    (
-        r".* grep -sE '(.*)' /dev/shm/galera-swarm/reason",
-        lambda server, found, _s: server.reason * bool(re.search(found[1], server.reason)),
-    ),
+    (r"timeout 10 docker ps -qf volume=/var/lib/mysql .*", lambda _server, _f, _s: "member\n"),
+    (r"c=member; .* bash -s", _member_state),
     (
         r"docker swarm leave \|\| docker swarm leave --force",
         _leave,

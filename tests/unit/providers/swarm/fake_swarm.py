@@ -89,6 +89,8 @@ class FakeServer:
     blocked: bool = False
     """Whether its joins cannot reach the managers."""
     flushes_until: float = 0
+    hangs_from: float = float("inf")
+    is_silent_until: float = 0
     """The time at which its member's shutdown ends."""
     reason: str = ""
     """Why its member does not serve."""

@@ -64,6 +64,30 @@ def test_a_long_shutdown_ends_before_the_swarm_is_dissolved(cloud: FakeCloud, mo
     assert server.state == "inactive"
 
 
+@pytest.mark.parametrize(
+    ("member", "seconds"),
+    [
+        ({"flushes_until": 3600, "hangs_from": 300}, 420),
+        ({"is_silent_until": 30}, 30),
+        ({"is_silent_until": 3600}, 120),
+    ],
+    ids=["hung shutdown", "silent for a while", "silent"],
+)
+def test_a_member_without_progress_is_awaited_for_two_minutes(cloud: FakeCloud, member, seconds) -> None:
+    swarm, (server,) = cloud.made(managers=1)
+    vars(server).update(member)
+    dissolve(props(server, [server])["ssh"], swarm.swarm_id)
+    assert seconds <= cloud.now < seconds + 10
+
+
+def test_a_server_stays_while_a_peer_does_not_tell_whether_it_waits(cloud: FakeCloud) -> None:
+    swarm, servers = cloud.made(managers=3, workers=1)
+    servers[2].is_silent_until = 3600
+    with pytest.raises(SwarmError, match=r"db4 is kept, .* does not tell"):
+        leave(servers[3], servers[:3])
+    assert swarm.nodes[servers[3].node_id].availability == "active"
+
+
 def test_a_shutdown_that_the_drain_begins_is_awaited_too(cloud: FakeCloud, monkeypatch) -> None:
     _, servers = cloud.made(managers=3)
     monkeypatch.setattr(

@@ -16,26 +16,12 @@ def published(root):
     return {path.name: path.read_text() for path in root.iterdir() if path.is_file()}
 
 
-@pytest.mark.parametrize(
-    ("attribute", "value", "file", "text", "cleared", "remains"),
-    [
-        ("epoch", "0a1b", "epoch", "0a1b", "", True),
-        ("reason", "Parked [v1 parked]", "reason", "Parked [v1 parked]", "", False),
-        ("incident", "Killed [v1 memory-killed]", "incident", "Killed [v1 memory-killed]", "", True),
-        ("server_pid", 7, "server_pid", "7", 0, True),
-        ("view_now", "u a/m1/own:1", "view_now", "u a/m1/own:1", "", False),
-        ("tables", "fit", "tables", "fit", "", False),
-        ("drain", Drain.ALL, "draining", "leaving", Drain.NONE, False),
-        ("is_memory_short", True, "memory_short", "yes", False, True),
-        ("lifelines", frozenset("ba"), "lifelines", "a b", frozenset(), True),
-    ],
-)
-def test_a_change_is_published_at_once(tmp_path, attribute, value, file, text, cleared, remains):
+def test_a_change_is_published_at_once(tmp_path):
     state = fake_state(tmp_path)
-    setattr(state, attribute, value)
-    assert published(tmp_path) == {file: f"{text}\n"}
-    setattr(state, attribute, cleared)
-    assert published(tmp_path) == ({file: ""} if remains else {})
+    state.is_memory_short = True
+    assert published(tmp_path) == {"memory_short": "yes\n"}
+    state.is_memory_short = False
+    assert published(tmp_path) == {"memory_short": ""}
 
 
 @pytest.mark.parametrize(
@@ -63,6 +49,7 @@ def test_every_poll_is_published_with_its_time_in_microseconds(tmp_path):
 def test_the_rest_stays_in_memory(tmp_path):
     state = fake_state(tmp_path, wake_role=Mock())
     state.permit, state.is_writer, state.stall, state.mark = "secret", True, (503, "disk-full"), Mark.NEW
+    state.reason, state.view_now, state.drain = "Parked [v1 parked]", "u a/m1/own:1", Drain.ALL
     assert (published(tmp_path), state.wake_role.called) == ({}, False)
 
 
@@ -107,8 +94,8 @@ def test_a_run_begins_without_anything_of_the_previous_server(tmp_path):
         )
     state.begin_run()
     assert {name: getattr(state, name) for name in vars(OfRun())} == vars(OfRun())
-    assert published(tmp_path) == {"phase": "joining\n", "health": "joining\n", "incident": "earlier\n"}
-    assert (state.has_reserved, state.is_different) == (True, True)
+    assert published(tmp_path) == {"phase": "joining\n", "health": "joining\n"}
+    assert (state.incident, state.has_reserved, state.is_different) == ("earlier", True, True)
 
 
 def test_a_stall_ends_with_the_run_but_the_reason_for_the_exit_does_not(tmp_path):
@@ -143,11 +130,11 @@ def test_a_server_may_exit_just_before_its_signal(tmp_path):
 
 def test_in_a_full_directory_existing_files_are_overwritten_and_removed(tmp_path, monkeypatch):
     state = fake_state(tmp_path)
-    state.activity, state.reason = "bootstrapping", "earlier"
+    state.activity, state.was_primary = "bootstrapping", True
     fill_directory(monkeypatch)
-    state.activity, state.reason, state.incident = "parked", "", "new"
+    state.activity, state.was_primary, state.worked = "parked", False, 7
     assert published(tmp_path) == {"phase": "parked\n", "health": "parked\n"}
-    assert state.incident == "new"
+    assert state.worked == 7
 
 
 def test_a_step_down_is_published_although_the_directory_is_full(tmp_path, monkeypatch):

@@ -10,7 +10,9 @@ import pytest
 
 from galera_swarm.services.agent_common.login import AGENT_USER
 from galera_swarm.services.supervisor.control import status
+from galera_swarm.services.supervisor.control.requests import RefusedError
 from galera_swarm.services.supervisor.findings import BlockingDdl
+from galera_swarm.services.supervisor.member import Drain
 from galera_swarm.services.supervisor.sql import MONITOR_USER, Login, SqlError
 from galera_swarm.services.supervisor.wiring.parts import Parts
 from tests.unit.services.supervisor.lifecycle.members import (
@@ -125,3 +127,18 @@ def test_only_the_oldest_member_reports_tables(
     member.state.view_now = f"{UUID_A} {UUID_A}/{oldest}/127.0.1.1:0,{UUID_B}/{youngest}/127.0.1.2:0"
     reply = described(member, FakeServer(), with_tables=True)
     assert (reply["tables"], reply["ddl"]) == (tables, [9, "ALTER TABLE t"])
+
+
+def test_the_state_needs_neither_the_volume_nor_the_server(member: Parts) -> None:
+    state = member.state
+    state.volume, state.drain, state.tables, state.lifelines = None, Drain.ALL, "behind", frozenset("ba")
+    reply = json.loads(json.dumps(replace(member.status, connect=None, kept=None).in_memory()))
+    assert reply.items() >= {"draining": "leaving", "tables": "behind", "lifelines": "a b"}.items()
+
+
+def test_a_read_falls_back_on_another_account_or_is_refused(member: Parts) -> None:
+    asked = replace(member.status, connect=(server := FakeServer({MONITOR_USER: DENIED})).connect)
+    assert asked.read("SELECT 'engine'") == {"rows": [["engine", "1", "shop.log", "MyISAM"]]}
+    server.errors["root"] = DOWN
+    with pytest.raises(RefusedError, match="ERROR 1045"):
+        asked.read("SELECT 'engine'")

@@ -36,23 +36,12 @@ def test_a_session_whose_server_hangs_is_closed(tmp_path):
 
 @pytest.mark.parametrize("code", [1184, 2013, 2002])
 @pytest.mark.parametrize(
-    ("works", "health", "lines"),
-    [
-        ("galera_swarm_monitor", "yes", []),
-        ("root", "yes", ["[client]", "user=root", _PASSWORD]),
-        (
-            "galera_swarm_agent",
-            "yes",
-            ["[client]", "user=galera_swarm_agent", _PASSWORD, "disable-ssl-verify-server-cert", "ssl"],
-        ),
-        ("nobody", "spare", ["unchanged"]),
-    ],
+    ("works", "health"),
+    [("galera_swarm_monitor", "yes"), ("root", "yes"), ("galera_swarm_agent", "yes"), ("nobody", "spare")],
 )
-def test_no_error_closes_the_port_of_a_server_that_listens(tmp_path, code, works, health, lines):
+def test_no_error_closes_the_port_of_a_server_that_listens(tmp_path, code, works, health):
     server = FakeServer(tmp_path, has_tls=True)
-    (tmp_path / "login.cnf").write_text("unchanged")
     assert server.healths([lambda login: SYNCED if login.user == works else SqlError(code, "No")]) == [health]
-    assert (tmp_path / "login.cnf").read_text().splitlines() == lines
 
 
 def test_a_passing_error_does_not_leave_the_polls_with_an_administrator(tmp_path):

@@ -74,7 +74,7 @@ class Supervisor:
             self.server.exit(is_graceful=is_graceful)
 
     def _publish(self, name: str, text: str | None) -> None:
-        if name in ("health", "view_now"):
+        if name == "health":
             self._changes()
 
     async def _pause(self, seconds: float, changes_seen: int) -> None:

@@ -6,12 +6,13 @@ from pathlib import Path
 import pytest
 
 from galera_swarm.cli.client.consistency import findings_in
-from galera_swarm.cli.client.members import Reply, ask, query
+from galera_swarm.cli.client.members import query
 from galera_swarm.cli.operations.galera.evidence import parse_evidence
 from galera_swarm.workstation.checkout import ROOT
+from providers.members.requests import Reply, ask
 from tests.member_scripts import program_dir
-from tests.unit.cli.client.fake_container import FakeContainer
 from tests.unit.cli.operations.fake_galera import ALL, MEMBER, UUID
+from tests.unit.providers.members.fake_container import FakeContainer
 
 #: A client whose server becomes Primary on `pc.bootstrap`, unless HOLDS_OUT is set.
 CLIENT = """
@@ -211,3 +212,19 @@ def test_a_resync_from_a_named_donor_needs_a_volume(
 def test_the_transfers_come_from_the_servers_log(parked: FakeContainer, lines: list[str]) -> None:
     (parked.run_dir / "mariadbd.log").write_text("\n".join(["ready", *lines, ""]))
     assert request(parked, "transfers") == Reply(content={"lines": lines})
+
+
+def test_the_state_comes_from_its_files(parked: FakeContainer) -> None:
+    (parked.run_dir / "reason").write_text("a=b [v1 no-quorum]\n")
+    (parked.run_dir / "draining").write_text("leaving\n")
+    assert request(parked, "state").content == {
+        **{"phase": "parked", "reason": "a=b [v1 no-quorum]", "draining": "leaving"},
+        **{"view_now": "", "tables": "", "worked": ""},
+    }
+
+
+def test_a_read_uses_the_monitors_login(parked: FakeContainer) -> None:
+    parked.fake("mariadb", r'''printf '%s\t%s\n' "${1##*/}" "${@: -1}"''')
+    assert request(parked, "read", statement="SELECT 'a'").content == {
+        "rows": [["monitor.cnf", "SELECT 'a'"]]
+    }

@@ -18,7 +18,7 @@ set -uo pipefail
 read_state() { # LOGIN; sets sql to the rows or the error
     sql=$(timeout 4 "$client" --defaults-file="$1" -NBe "SET SESSION sql_select_limit = 100;
         SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_last_committed',
-            'wsrep_local_state_comment', 'wsrep_cluster_size', 'wsrep_cluster_state_uuid');
+            'wsrep_local_state_comment', 'wsrep_cluster_size', 'wsrep_cluster_state_uuid', 'wsrep_provider_version');
         SELECT 'version', VERSION(); SHOW GLOBAL VARIABLES LIKE 'wsrep_desync'" --connect-timeout=2 2>&1)
 }
 

@@ -1,0 +1,1 @@
+"""Tests of the client of a member's interface."""
