@@ -23,8 +23,8 @@ def _quiet(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(role, "say", lambda _: None)
 
 
-def run_all() -> None:
-    for seed in range(HISTORIES):
+def run_all(first: int = 0) -> None:
+    for seed in (*range(first, HISTORIES), *range(first)):
         History(seed).run()
 
 
@@ -60,6 +60,8 @@ _PLANTED: dict[str, tuple[object, str, Callable[..., object], str]] = {
     "a restart goes unnoticed": (FakeNode, "tell_of_restart", _succeeds, "no writer"),
     "the writer stays read-only": (Server, "accept_writes", _succeeds, "no writer"),
 }
+#: By function: where a long search last ended. It begins there, and still goes through all seeds.
+_FOUND_AT = {"catch_up": 41, "_claim": 318, "tell_of_restart": 832}
 
 
 @pytest.mark.parametrize(("owner", "name", "faulty", "violation"), _PLANTED.values(), ids=_PLANTED)
@@ -69,4 +71,4 @@ def test_a_planted_fault_is_found(
     original = getattr(owner, name)
     monkeypatch.setattr(owner, name, lambda *args, **kwargs: faulty(original, *args, **kwargs))
     with pytest.raises(ViolationError, match=violation):
-        run_all()
+        run_all(_FOUND_AT.get(name, 0))

@@ -75,6 +75,13 @@ PLANTS = {
     the_role_ignores_reservations: {ONE_WRITER},
     a_former_writer_is_not_fenced: {ONE_WRITER},
 }
+#: Where a long search last ended. It begins there, and still goes through all seeds.
+FOUND_AT = {
+    the_ballot_grants_every_vote: 34,
+    a_view_is_not_written_durably: 23,
+    the_role_ignores_reservations: 19,
+    a_former_writer_is_not_fenced: 128,
+}
 
 
 @pytest.mark.parametrize(("plant", "guarantees"), PLANTS.items(), ids=[each.__name__ for each in PLANTS])
@@ -82,7 +89,8 @@ def test_a_history_breaks_a_guarantee_if(
     plant: Plant, guarantees: set[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     plant(monkeypatch)
+    first = FOUND_AT.get(plant, 0)
     with isolated(), pytest.raises(ViolationError) as caught:  # noqa: PT012 -- any history may be the one
-        for seed in SEEDS:
+        for seed in (*SEEDS[first:], *SEEDS[:first]):
             Scenario(seed).run()
     assert caught.value.guarantee in guarantees
