@@ -1,6 +1,7 @@
 """The end-to-end modules that CI chooses from. A unit test fails when one is missing here."""
 
 from dataclasses import dataclass
+from functools import cached_property
 
 #: `make test-story`, which always runs, with the machine to itself.
 STORY = "tests/e2e/test_story.py"
@@ -46,12 +47,12 @@ class Module:
     alone: bool = False
     browser: bool = False
 
-    @property
+    @cached_property
     def path(self) -> str:
         directory, slash, name = self.name.rpartition("/")
         return f"tests/e2e/{directory}{slash}test_{name}.py"
 
-    @property
+    @cached_property
     def prefixes(self) -> tuple[str, ...]:
         return (self.path, *(_PARENTS.get(path.split("/")[0], "") + path for path in self.covers.split()))
 

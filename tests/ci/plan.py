@@ -8,6 +8,7 @@ budget. Modules that need a quiet machine run first, alone.
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cache
 
 from tests.ci.history import Commit
 from tests.ci.modules import MODULES, SHIFTS, STACK_MINUTES, Module
@@ -108,6 +109,7 @@ def choose(history: Sequence[Commit], modules: Sequence[Module] = MODULES) -> Pl
         if history[-1].time - commit.time < DAY:
             lines.update(commit.lines)
 
+    @cache
     def lines_per_minute(module: Module) -> float:
         prefixes = module.prefixes
         covered = sum(count for path, count in lines.items() if path.startswith(prefixes))

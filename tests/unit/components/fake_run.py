@@ -1,8 +1,9 @@
 """The program, run inside the SDK in this process, as fast as the SDK can.
 
 What the SDK does for the sake of a real engine on the other end of a wire is cut short: no thread for each
-call, one pickling of each provider's class, one wait for all that is outstanding in place of one for each, no
-search for unknown values where there are none, and what `fake_outputs` and `fake_registration` do.
+call, no stack trace with each resource, one pickling of each provider's class, one wait for all that is
+outstanding in place of one for each, no search for unknown values where there are none, and what
+`fake_outputs` and `fake_registration` do.
 """
 
 import asyncio
@@ -20,7 +21,8 @@ import pulumi
 from pulumi import _types, output, resource_hooks
 from pulumi.dynamic import ResourceProvider, dynamic
 from pulumi.dynamic.dynamic import serialize_provider
-from pulumi.runtime import mocks, rpc, stack
+from pulumi.runtime import mocks, resource, rpc, stack
+from pulumi.runtime.proto import source_pb2
 from pulumi.runtime.settings import SETTINGS, _get_rpc_manager, configure, set_root_resource
 from pulumi.runtime.stack import run_in_stack
 
@@ -73,17 +75,27 @@ def run_inside(program: Callable[[], None], monitor: Monitor, stack_name: str, *
         return registered
 
     with (
-        _pickler_as_it_was(),
-        _no_collection(),
+        without_ceremony(),
         mock.patch.dict("os.environ", GALERA_SWARM_SUPERVISED="1"),  # no SSH to fake servers for their lock
         mock.patch.object(local_tables, "connect", _unreachable),
-        mock.patch.object(stack, "wait_for_rpcs", _wait_for_all),
-        mock.patch.object(dynamic, "serialize_provider", _pickled),
         shortened(monitor, outstanding),
         mock.patch.object(resource_hooks, "register_resource_hook", register),
         mock.patch.object(DockerRestart, "await_others", lambda restart, _: monitor.await_others(restart)),
     ):
         contextvars.copy_context().run(inside)
+
+
+@contextmanager
+def without_ceremony() -> Iterator[None]:
+    """Leave out the work that changes nothing of what a resource is declared with."""
+    with (
+        _pickler_as_it_was(),
+        _no_collection(),
+        mock.patch.object(resource, "_get_stack_trace", source_pb2.StackTrace),
+        mock.patch.object(stack, "wait_for_rpcs", _wait_for_all),
+        mock.patch.object(dynamic, "serialize_provider", _pickled),
+    ):
+        yield
 
 
 def _unreachable(*_server: Any, **_how: Any) -> NoReturn:

@@ -8,7 +8,6 @@ from typing import Any
 import pulumi
 import pytest
 from pulumi import ResourceOptions
-from pulumi.runtime.proto.source_pb2 import StackTrace
 
 from tests.unit.components import fake_run
 from tests.unit.components.changed_stack import HOMOGENEOUS, ONE
@@ -37,7 +36,6 @@ def test_the_sdk_itself_declares_the_same(
     previous = before and stacks.deployed(before)
     short = again(stacks, previous, keys, preview=preview)
     monkeypatch.setattr(fake_run, "shortened", lambda *_: nullcontext())
-    monkeypatch.setattr("pulumi.runtime.resource._get_stack_trace", StackTrace)  # half of the time
     whole = again(stacks, previous, keys, preview=preview)
     assert short.registered.keys() == whole.registered.keys()
     for urn, resource in whole.registered.items():

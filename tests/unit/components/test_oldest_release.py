@@ -4,7 +4,6 @@ from typing import Any
 
 import pytest
 
-from components.stack import deploy
 from galera_swarm.settings.default_tls import member_containers
 from galera_swarm.settings.deployed import deployed_resources
 from galera_swarm.settings.oldest_release import refusal
@@ -16,7 +15,7 @@ from tests.unit.components.stacks import Stacks
 @pytest.mark.parametrize("removed", [(), ("capAdds",), ("mounts",), ("capAdds", "mounts")])
 def test_either_mark_is_enough(stacks: Stacks, changes: dict[str, Any], removed: tuple[str, ...]) -> None:
     state: list[dict[str, Any]] = []
-    deployed = run(lambda: deploy(stacks.settings(changes)))
+    deployed = stacks.deployed(changes)
     run(lambda: state.extend(deployed_resources()), previous=deployed)
     container: Any = next(member_containers(state))
     for key in removed:

@@ -61,7 +61,7 @@ def test_each_provider_learns_that_its_resource_is_deployed_and_stores_nothing_o
 def test_a_resource_that_was_renamed_in_the_state_is_neither_created_again_nor_deleted(
     stacks: Stacks, kind: str, changes: dict[str, Any]
 ) -> None:
-    before = copy.copy(again(stacks, None, changes))
+    before = copy.copy(stacks.deployed(changes))
     urn = next(urn for urn in before.registered if f":{kind}::" in urn)
     before.registered = dict(before.registered)
     before.registered[f"{urn}-renamed"] = replace(before.registered.pop(urn), urn=f"{urn}-renamed")

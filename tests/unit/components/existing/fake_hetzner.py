@@ -15,14 +15,14 @@ from typing import Any
 from unittest import mock
 
 import pulumi
-from pulumi.runtime import mocks
+from pulumi.runtime import mocks, stack
 from pulumi.runtime.rpc import UNKNOWN, unwrap_rpc_secret
 from pulumi.runtime.settings import SETTINGS
-from pulumi.runtime.stack import wait_for_rpcs
 from pulumi.runtime.sync_await import _sync_await
 
 from components.preflight import survey
 from tests.unit.components.existing.fake_servers import FakeServers
+from tests.unit.components.fake_run import without_ceremony
 from tests.unit.components.fake_world import World
 
 EXAMPLE = Path(__file__).resolve().parents[4] / "examples" / "hetzner" / "__main__.py"
@@ -94,8 +94,9 @@ def main(mode: str) -> None:
     pulumi.runtime.set_mocks(hetzner, project="hetzner-galera", stack="prod", preview=mode != "up")
     # The mocks have no server for resource hooks.
     SETTINGS.callbacks = mock.Mock()
-    runpy.run_path(str(EXAMPLE), run_name="__main__")
-    _sync_await(wait_for_rpcs())
+    with without_ceremony():
+        runpy.run_path(str(EXAMPLE), run_name="__main__")
+        _sync_await(stack.wait_for_rpcs())
     nodes = {
         name: [_text(unwrap_rpc_secret(inputs["ssh"]).get("host")), _text(inputs.get("advertise_address"))]
         for (kind, name), inputs in hetzner.inputs.items()

@@ -90,7 +90,8 @@ def test_the_programs_agent_signs_with_the_users_key(
     home: Path, agent: None, kind: str, in_agent: bool
 ) -> None:
     key = home / "key"
-    subprocess.run(["ssh-keygen", "-q", "-t", kind, "-N", "", "-f", key], check=True)
+    bits = "2048" if kind == "rsa" else "256"  # the default for RSA takes seconds
+    subprocess.run(["ssh-keygen", "-q", "-t", kind, "-b", bits, "-N", "", "-f", key], check=True)
     if in_agent:
         add_to_agent(key.read_text())
     serve_keys(Login(address="db", key_file=None if in_agent else "key").target(home), home / "agents/a")
