@@ -153,8 +153,8 @@ backup-copy: python ## copy new backups into a second repository (TO=/srv/backup
 ifneq ($(IS_CLONE),)
 
 # One pool with the longest parts first, so that no core waits for a part to end.
-test: venv ## the unit, script and contract tests, without root, Docker or Pulumi
-	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(PARTS:%=unit-%) test-contract
+test: venv ## the unit and contract tests, without root, Docker or Pulumi
+	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(UNIT_PARTS:%=unit-%) test-contract
 
 test-all: setup ## every test that has not yet passed on this source, with the faults and the VM: several hours
 	@$(VENV)/python -c 'import sys; from tests.e2e.cloud import answers; sys.exit(answers())' || \
@@ -170,20 +170,23 @@ test-long: ## only the tests of test-e2e that are marked long
 
 # A part is one process. More parts would each import all packages again, and xdist workers would each collect all
 # tests and receive them one by one, which adds a tenth to the work.
-PARTS := components services rest host cli providers
-SCRIPT_PARTS := services host
-UNIT_PARTS := $(filter-out $(SCRIPT_PARTS),$(PARTS))
-UNIT_components := tests/unit/components --ignore tests/unit/components/host
-UNIT_services := tests/unit/services
-UNIT_rest := tests/unit $(addprefix --ignore tests/unit/,components services cli providers)
+UNIT_PARTS := components rest services cli providers
+# These spend their time in other processes: bash, iptables, pip, mypy and whole programs.
+SCRIPT_PARTS := projects host
+PARTS := $(UNIT_PARTS) $(SCRIPT_PARTS)
+UNIT_projects := $(addprefix tests/unit/,launcher/test_real_projects.py docs/test_own_program.py components/existing/test_hetzner_example.py)
 UNIT_host := tests/unit/components/host
+NO_SCRIPTS := $(addprefix --ignore ,$(UNIT_projects) $(UNIT_host))
+UNIT_components := tests/unit/components $(NO_SCRIPTS)
+UNIT_rest := tests/unit $(addprefix --ignore tests/unit/,components services cli providers) $(NO_SCRIPTS)
+UNIT_services := tests/unit/services
 UNIT_cli := tests/unit/cli
 UNIT_providers := tests/unit/providers
 
 test-unit: venv ## the unit tests of the Python code, without Docker or Pulumi
 	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(UNIT_PARTS:%=unit-%)
 
-test-scripts: venv ## the unit tests of the servers' and containers' shell scripts
+test-scripts: venv ## the servers' shell scripts and firewall, and projects with the installed package; without Docker or Pulumi
 	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(SCRIPT_PARTS:%=unit-%)
 
 .PHONY: $(PARTS:%=unit-%)

@@ -1,4 +1,4 @@
-"""Lint, `make test`, the story, the soak, the README and the last release, then the selected modules."""
+"""Lint, the unit tests, the story, the soak, the README and the last release, then the selected modules."""
 
 import argparse
 import os
@@ -14,8 +14,8 @@ from tests.ci.plan import PYTEST, Job, Plan, choose, minutes
 from tests.ci.runner import DEADLINE_MINUTES, Result, Schedule, execute, interrupt_all, print_line, total
 
 ROOT = Path(__file__).resolve().parents[2]
-#: The usual duration of these two targets together. Their duration here tells how slow this machine is.
-TEST_TARGETS, TEST_MINUTES = ("make test", "make test-story"), 9
+#: The usual duration of these targets together. Their duration here tells how slow this machine is.
+TEST_TARGETS, TEST_MINUTES = ("make test", "make test-scripts", "make test-story"), 8
 _CAUSE_LINES = 8
 
 

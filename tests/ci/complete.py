@@ -15,7 +15,7 @@ from tests.ci.runner import Interrupted, Result, Schedule, execute, interrupt_al
 
 ROOT = Path(__file__).resolve().parents[2]
 #: Make targets that run first, with nothing beside them. If one fails, the run ends.
-FIRST = ("make test", "make test-story")
+FIRST = ("make test", "make test-scripts", "make test-story")
 #: Make targets that run after the end-to-end modules, with nothing beside them.
 LAST = ("make faults", "make test-vm")
 #: CI always runs these modules, so they have no place in the rotation.

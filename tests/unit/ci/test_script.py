@@ -1,6 +1,7 @@
 """`.ci/run` from end to end, in a small repository whose make, pytest and sandbox are fakes."""
 
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -84,7 +85,8 @@ def test_it_runs_what_it_planned_and_accounts_for_every_module(checkout: Path) -
     status, lines, calls = ci(checkout)
     assert status == 0
     assert calls.startswith(
-        "make setup\n-m galera_swarm.sandbox down --others\nmake lint\nmake test\nmake test-story\n"
+        "make setup\n-m galera_swarm.sandbox down --others\nmake lint\n"
+        "make test\nmake test-scripts\nmake test-story\n"
     )
     assert calls.endswith("-m galera_swarm.sandbox down\n")
     assert (
@@ -112,10 +114,13 @@ def test_a_failed_module_fails_the_run_and_the_others_still_run(checkout: Path) 
     assert lines[-1] == f"{105 + calls.count('-m pytest')} passed, 2 failed, 2 skipped"
 
 
-@pytest.mark.parametrize("target", ["setup", "lint", "test"])
+@pytest.mark.parametrize("target", ["setup", "lint", "test", "test-scripts"])
 def test_a_failed_step_ends_the_run(checkout: Path, target: str) -> None:
     status, lines, calls = ci(checkout, fails=target)
-    assert (status, lines[-1]) == (1, "0 passed, 1 failed, 0 skipped")
+    before = (
+        "106 passed, 1 failed, 2 skipped" if target == "test-scripts" else "0 passed, 1 failed, 0 skipped"
+    )
+    assert (status, lines[-1]) == (1, before)
     assert "pytest" not in calls
 
 
@@ -160,7 +165,8 @@ def test_a_complete_run_refuses_a_selection(checkout, variable) -> None:
 def test_a_complete_run_repeats_only_what_has_not_passed_on_the_same_source(checkout: Path) -> None:
     program(checkout / "bin/make", FAKE_MAKE + "echo '1 passed in 1.00s'\n")
     status, shown, calls = complete(checkout, fails=CHANGED)
-    assert (status, calls[0], calls[-2:]) == (1, "make test", ["make faults", "make test-vm"])
+    assert (status, calls[:2]) == (1, ["make test", "make test-scripts"])
+    assert calls[-2:] == ["make faults", "make test-vm"]
     assert paths(calls, "python") == {README, LAST_RELEASE} | {
         module.path for module in MODULES if "percona" not in module.name
     }
@@ -208,3 +214,15 @@ def test_a_selection_that_matches_no_test_fails(tmp_path, target, status_of_reco
     command = ["make", target, "E2E=-k name", "PYTHON=true"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert (done.returncode == 0) is succeeds, done.stderr
+
+
+def test_each_file_of_unit_tests_runs_in_one_part() -> None:
+    command = ["make", "--dry-run", "test", "test-scripts", "WORKERS=1"]
+    shown = subprocess.check_output(command, cwd=ROOT, env={"PATH": os.environ["PATH"]}, text=True)
+    found = []
+    for words in re.findall(r"-m pytest .*?(tests/unit.*?) \|", shown):
+        ignored = [ROOT / path for path in re.findall(r"--ignore (\S+)", words)]
+        for path in (ROOT / word for word in re.sub(r"--ignore \S+", "", words).split()):
+            files = [path] if path.is_file() else path.rglob("test_*.py")
+            found += [file for file in files if not any(map(file.is_relative_to, ignored))]
+    assert sorted(found) == sorted((ROOT / "tests/unit").rglob("test_*.py"))
