@@ -2,10 +2,10 @@
 
 import random
 import signal
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
-from galera_swarm.services.supervisor import counters
 from galera_swarm.services.supervisor.data.history import History
 from galera_swarm.services.supervisor.kernel import Kernel
 from galera_swarm.services.supervisor.member import Answer
@@ -14,6 +14,7 @@ from galera_swarm.services.supervisor.polling.poller import Poller
 from galera_swarm.services.supervisor.reports import Reports
 from galera_swarm.services.supervisor.stalls import rules
 from galera_swarm.services.supervisor.stalls.activity import LEAST_KIB, Cause
+from galera_swarm.services.supervisor.stalls.disk_wait import DiskWait
 from galera_swarm.services.supervisor.stalls.rules import SAMPLE_SECONDS, Action, Sample, Stall, Step
 from galera_swarm.services.supervisor.stalls.sampler import Sampler
 from galera_swarm.services.supervisor.stalls.server import StalledServer
@@ -26,8 +27,8 @@ from galera_swarm.services.supervisor.stalls.survey import (
 )
 from galera_swarm.services.supervisor.state import State
 
-#: A disk that needs 6 s for a request is spared, and writes still resume within 15 s.
-_SAMPLES_OF_HUNG_DISK = 12
+#: By then the next poll is overdue. If a hung disk blocks it, it fails only two seconds later.
+OVERDUE_SECONDS = 1
 _EXPLANATIONS = {
     Cause.UNKNOWN: "its applier threads hang",
     Cause.DISK_FULL: "its disk is full",
@@ -48,14 +49,17 @@ class Examiner:
     ask_peers: Callable[[], Sequence[Answer]]
     sleep: Callable[[float], None]
     patience: int
+    clock: Callable[[], float] = time.monotonic
 
     def __post_init__(self) -> None:
-        self._reports = Reports(self.state)
+        self._reports, self._disk = Reports(self.state), DiskWait(self.kernel, self.clock)
         self._recorded: tuple[int, Cause] | None = None
 
     def turn(self) -> None:
         """Wait for a poll. Nothing else happens while transactions are applied, or none arrive."""
-        self.poller.has_progress.wait()
+        while not self.poller.has_progress.wait(OVERDUE_SECONDS):
+            if self.state.has_quorum():
+                self._read_disk()
         progress = self.poller.progress
         try:
             if progress.has_caught_up and self.state.is_relaxed:
@@ -89,6 +93,7 @@ class Examiner:
         self._stall = Stall(patience=self.patience, was_writer=self.state.is_writer)
         if not self._stands_still():
             return
+        self._read_disk()
         if self.poller.progress.flow is Flow.MUTE:
             if self._leave_hung_disk():
                 return
@@ -99,7 +104,8 @@ class Examiner:
         if baseline := self._sample():
             self._stall = replace(rules.count(self._stall, baseline), idle=0)
         while self._stands_still_after_pause():
-            sample = self._sample()
+            self._read_disk()
+            sample = None if self._disk.is_hung else self._sample()
             if not sample:
                 if self._leave_hung_disk():
                     return
@@ -152,27 +158,21 @@ class Examiner:
                 return not self._restart(action.cause, is_deadlocked=sample.is_deadlocked)
         return action.step not in (Step.END, Step.END_IN_STEP)
 
-    def _leave_hung_disk(self) -> bool:
-        """Leave if the disk hangs and the other members go on, and return whether this member has left.
+    def _read_disk(self) -> bool:
+        return self._disk.read(self.state.server_pid)
 
-        Such a disk soon blocks the server's status queries too, so only the kernel's counters can show it: a
-        thread does not wake up, and no write completes.
-        """
-        pid, samples = self.state.server_pid, 0
-        blocked, writes = counters.waiting_for_disk(self.kernel.threads(pid)), None
-        while blocked:
-            self.sleep(SAMPLE_SECONDS)
-            blocked = counters.still_waiting(blocked, self.kernel.threads(pid, blocked))
-            before, writes = writes, self.kernel.disk().writes
-            if not blocked or before not in (None, writes):
-                break
-            samples += 1
-            if samples >= _SAMPLES_OF_HUNG_DISK and (found := self._survey()).is_behind and found.applying:
+    def _leave_hung_disk(self) -> bool:
+        """Leave if the disk hangs and the other members go on, and return whether this member has left."""
+        while self._disk.threads:
+            if self._disk.is_hung and (found := self._survey()).is_behind and found.applying:
                 self.state.lock_spares_writer = None
                 self._record(503, Cause.DISK)
                 # A donor may still be sending.
                 if self.state.notified.status == "synced" and self._restart(Cause.DISK):
                     return True
+            self.sleep(SAMPLE_SECONDS)
+            if not self._read_disk():
+                break
         return False
 
     def _restart(self, cause: Cause, *, is_deadlocked: bool = False) -> bool:

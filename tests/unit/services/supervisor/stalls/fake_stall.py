@@ -63,6 +63,7 @@ class FakeStall:
         self.state, self.done, self.step, self._shown = self.member.state, [], 0, ""
         self.state.kill = lambda *sent: self._note("kill" if sent == (PID, SIGKILL) else f"sends {sent}")
         self.state.log.write_text(self.log)
+        self.now = 0.0
         self.view = ",".join(["m2", *(f"p{n}" for n in range(len(self.others)))])
         self.state.volume.write("view", f"{UUID(int=1)} 5 {self.view}{self.has_left}")
         self._left = ["stalled", *self.samples.split()]
@@ -93,6 +94,7 @@ class FakeStall:
             ask_peers=self.ask_peers,
             sleep=self.sleep,
             patience=self.patience,
+            clock=lambda: self.now,
         )
         self.poller.has_progress.set()
         self.examiner.turn()
@@ -100,6 +102,7 @@ class FakeStall:
 
     def sleep(self, seconds):
         self._note("")
+        self.now += seconds
         self.step += seconds == SAMPLE_SECONDS
 
     def _note(self, event):
