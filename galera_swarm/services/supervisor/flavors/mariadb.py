@@ -121,7 +121,8 @@ class MariaDb(Flavor):
         ]
 
     def recovery_options(self, errors: Path) -> list[str]:  # noqa: ARG002
-        return ["--wsrep-on=ON", "--disable-log-error"]
+        """From 11.4 on, a server without a certificate would first generate an RSA key of 4096 bits."""
+        return ["--wsrep-on=ON", "--disable-log-error", "--skip-ssl"]
 
     def start_options(self, recovery_log: str, *, continues_history: bool) -> list[str]:
         """After server_id has changed, a bootstrap continues the cluster's GTIDs under the old one.

@@ -140,3 +140,10 @@ def test_passwords_are_quoted_for_sql_and_for_clients(image: FakeImage) -> None:
     assert "PASSWORD('a''b\\\\c\"d{}')" in sql
     assert all(line.endswith(";") for line in sql.splitlines()), "--bootstrap reads one statement a line"
     assert 'password="a\'b\\\\c\\"d{}"' in login_options("root", password)
+
+
+def test_a_recovery_generates_no_key_and_a_start_keeps_its_tls(image: FakeImage) -> None:
+    image.program("mariadbd", "")
+    flavor = image.flavor()
+    assert "--skip-ssl" in flavor.recovery_command()
+    assert "--skip-ssl" not in flavor.server_command(*flavor.start_options("", continues_history=False))
