@@ -29,6 +29,11 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 EVICTED, SUSPECTED, INSTALL_TIMEOUT = "galera-swarm: Evicted", "suspecting node", "install timer expired"
 #: Lists the open connections to the port 4569 of this container.
 HELD = "grep ':11D9 [0-9A-F:]* 01 ' /proc/net/tcp"
+#: The default timeouts, and a period that an eviction has to shorten and restore, as across datacenters.
+SETTINGS = tuple(
+    setting.replace("PROVIDER_OPTIONS=", "PROVIDER_OPTIONS=evs.join_retrans_period=PT0.3S;")
+    for setting in DEFAULT_TIMEOUTS
+)
 
 
 @pytest.fixture(
@@ -37,7 +42,7 @@ HELD = "grep ':11D9 [0-9A-F:]* 01 ' /proc/net/tcp"
 def trio(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
     """The releases differ in how they set Galera's options."""
     build_image(request.param)
-    members = Members(tmp_path_factory.mktemp("trio"), request.param, settings=DEFAULT_TIMEOUTS)
+    members = Members(tmp_path_factory.mktemp("trio"), request.param, settings=SETTINGS)
     yield from closed_at_the_end(members, request)
 
 
@@ -240,7 +245,7 @@ def test_survivors_that_lose_each_other_wait_for_the_evicted_member(cluster: Mem
 
 @pytest.mark.long
 def test_two_and_five_members(members: Members) -> None:
-    members.settings = DEFAULT_TIMEOUTS
+    members.settings = SETTINGS
     members.bootstrap(1, 2, 3, 4, 5)
     members.await_lifelines(1, 2, 3, 4, 5)
     with surviving(members, 1, 2, 3) as logged:
@@ -265,7 +270,7 @@ def test_two_and_five_members(members: Members) -> None:
 
 def test_no_member_is_evicted_beside_an_earlier_release(members: Members, tmp_path: Path) -> None:
     """Its list of evicted members would stay for a day, and delay every join."""
-    members.settings, members.scripts = DEFAULT_TIMEOUTS, {2: released("22ad1f6f", tmp_path / "released")}
+    members.settings, members.scripts = SETTINGS, {2: released("22ad1f6f", tmp_path / "released")}
     members.bootstrap(1, 2, 3)
     eventually("the lifeline to galera-3", lambda: members.lifelines(1) == 1)
     with surviving(members, 1, 2) as logged:

@@ -19,7 +19,7 @@ _LIBRARY_DIRECTORIES = ("/usr/lib/galera", "/usr/lib", "/usr/lib64/galera-4", "/
 #: component, never a leftover file.
 _PROVIDER_DEFAULTS = (
     "evs.keepalive_period=PT0.5S;evs.inactive_check_period=PT0.25S;evs.suspect_timeout=PT1.5S;"
-    "evs.inactive_timeout=PT4S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S;gmcast.peer_timeout=PT2S;"
+    "evs.inactive_timeout=PT4S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.1S;gmcast.peer_timeout=PT2S;"
     "pc.recovery=false;pc.wait_prim_timeout=PT15S;gcache.recover=yes;"
 )
 #: A socket that accepts both TLS and plain connections blocks for up to 0.75 s on each new one

@@ -122,7 +122,7 @@ def test_of_two_that_die_together_only_one_is_evicted(tmp_path, monkeypatch):
     assert len(survivor.session.matching("evs.evict=0")) == 1
 
 
-@pytest.mark.parametrize(("chosen", "period"), [("", "PT0.3S"), ("evs.join_retrans_period=PT1S;", "PT1S")])
+@pytest.mark.parametrize(("chosen", "period"), [("", "PT0.1S"), ("evs.join_retrans_period=PT1S;", "PT1S")])
 def test_an_eviction_clears_the_list_and_restores_the_members_own_period(tmp_path, chosen, period):
     survivor = FakeSurvivor(tmp_path, chosen=chosen)
     survivor.lifelines.evict(peer("b"))
@@ -135,7 +135,7 @@ def test_an_eviction_clears_the_list_and_restores_the_members_own_period(tmp_pat
 
 
 def test_with_the_plugin_each_option_is_a_variable(tmp_path):
-    survivor = FakeSurvivor(tmp_path)
+    survivor = FakeSurvivor(tmp_path, chosen="evs.join_retrans_period=PT0.3S;")
     survivor.session.replies["wsrep_provider_options"] = SqlError(1238, "read only variable")
     survivor.lifelines.evict(peer("b"))
     assert [
