@@ -19,18 +19,9 @@ from components.galera.datacenters import segment_variable, segments_of_servers
 from components.galera.tls import trusted_by_own_clients
 from components.infrastructure import Infrastructure, ServiceHost
 from components.load_balancer import client_address
-from components.load_balancer.config import (
-    READER_PORT,
-    SITE_PORT,
-    STATS_IDENTITY,
-    STATS_PORT,
-    STATS_USER,
-    WRITER_PORT,
-    BalancerPlan,
-    SitePlan,
-    configuration,
-    statistics_page,
-)
+from components.load_balancer.config import READER_PORT, WRITER_PORT, BalancerPlan, configuration
+from components.load_balancer.site import SITE_PORT, SitePlan
+from components.load_balancer.statistics_page import STATS_IDENTITY, STATS_PORT, STATS_USER, statistics_page
 from components.load_balancer.virtual_ip import declare_virtual_ip
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import Health, Port, SwarmService, SwarmServiceArgs

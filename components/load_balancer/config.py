@@ -2,17 +2,18 @@
 
 The writer port leads to the one database member that takes writes, and the reader port to all Synced ones,
 or in a single-writer stack to the read-only ones.
-The "site" is the optional WordPress. A "slot" is a server entry that gets its address at run time.
 """
 
 import math
 from dataclasses import dataclass
 
 from components.load_balancer import client_address
+from components.load_balancer.site import SitePlan, site_sections
+from components.load_balancer.slots import RESOLVED, places
 from galera_swarm.settings.release_series import is_later
 
 #: Ports inside the container. The published ones are configurable.
-WRITER_PORT, READER_PORT, STATS_PORT, SITE_PORT = 6446, 6447, 8404, 8080
+WRITER_PORT, READER_PORT = 6446, 6447
 #: The writer port's second number, for containers whose image has no setting for the port. Never published.
 USUAL_PORT = 3306
 #: The first of the writer port's numbers that are published as `database.port` and as the groups' ports.
@@ -21,35 +22,12 @@ USUAL_PORT = 3306
 FIRST_DATABASE_PORT = 6500
 #: The port on which each member reports whether it can serve clients.
 HEALTH_PORT = 9200
-#: Health check paths of a site replica: a page that needs the database, and a cheap static file.
-#: A replica answers the first with its health page (services/wordpress/htaccess).
-SITE_CHECK, FILE_CHECK = "/wp-login.php", "/wp-includes/images/blank.gif"
-#: Server slots are provided for members or replicas in blocks of this size.
-STEP = 8
-#: The scripts that serve the statistics' front page, and that make clients wait for a writer.
-MEMBERS_PAGE, AWAIT_WRITER = "/opt/galera-swarm/members.lua", "/opt/galera-swarm/writer.lua"
+#: The script that makes clients wait for a writer.
+AWAIT_WRITER = "/opt/galera-swarm/writer.lua"
 #: The script that finds the members.
 DISCOVERY = "/opt/galera-swarm/discovery.lua"
 #: The script that finds the members in the load balancer's own datacenter.
 NEARBY = "/opt/galera-swarm/nearby.lua"
-#: User of the statistics page.
-STATS_USER = "admin"
-#: The certificate and key of the statistics page.
-STATS_IDENTITY = "/run/secrets/statistics.pem"
-_RESOLVED = "resolvers swarm resolve-prefer ipv4 init-addr none"
-#: Conditional, because a HAProxy built without the exporter would refuse to start.
-_METRICS = """\
-.if feature(PROMEX)
-    http-request use-service prometheus-exporter if { path /metrics }
-.endif
-"""
-#: For keepalived, without a password: 200 while a member is reachable.
-_HEALTH = """\
-    http-request return status 503 if { path /health } %s
-    http-request return status 200 if { path /health }
-"""
-#: In a single-writer stack, the writer is not among the readers.
-_NO_READER, _NO_WRITER = "{ nbsrv(reader) eq 0 }", "{ nbsrv(writer) eq 0 }"
 #: A starting load balancer listens before it knows a member, and would close these clients' connections.
 _AWAIT_READER = """\
     tcp-request inspect-delay 1s
@@ -62,20 +40,6 @@ _READERS_STAY_READ_ONLY = """\
     tcp-response content lua.make_read_only
     tcp-response content reject unless { var(txn.may_greet) -m bool }
 """
-
-
-@dataclass(frozen=True, kw_only=True)
-class SitePlan:
-    """A web site behind the load balancer.
-
-    files_name: DNS name of the one replica that keeps uploaded files; None if every replica reaches them.
-    replicas_name: DNS name on the overlay network with the addresses of all other replicas.
-    replicas: the number of all replicas.
-    """
-
-    replicas_name: str
-    replicas: int
-    files_name: str | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -116,70 +80,9 @@ class BalancerPlan:
 def configuration(plan: BalancerPlan) -> str:
     """Return the configuration without the statistics page, whose password makes it a secret."""
     parts = [_common(plan), _resolvers(), _member_names(plan), _writer(plan), _reader(plan)]
-    return "\n".join(
-        [*parts, *(_site(plan.site, plan.max_connections, _site_frontend(plan.image)) if plan.site else ())]
-    )
-
-
-def places(count: int) -> int:
-    """Return the number of server slots for `count` members or replicas.
-
-    There are three for each, since a restarted container has a new address while its old one is still cached.
-    The number grows in steps, so that scaling from three to seven and back changes no load balancer.
-    """
-    return 3 * STEP * math.ceil(count / STEP)
-
-
-def statistics_page(
-    password: str, *, metrics: bool = False, health: bool = False, single_writer: bool = False
-) -> str:
-    """Return the statistics port: our page (services/load_balancer/members.lua), with HAProxy's own
-    behind it.
-
-    The port passes TLS on to the page. It also answers plain HTTP, since keepalived's check has no TLS, but
-    never asks for the password there.
-    metrics, health: also serve Prometheus and keepalived.
-    Builds of HAProxy without Lua show only its own page.
-    """
-    monitor = _HEALTH % (f"{_NO_READER} {_NO_WRITER}" if single_writer else _NO_READER) if health else ""
-    return f"""\
-userlist statistics
-    user {STATS_USER} insecure-password {password}
-
-.if feature(LUA)
-global
-    lua-load {MEMBERS_PAGE}
-.endif
-
-frontend statistics
-    bind :{STATS_PORT}
-    timeout client 10s
-    tcp-request inspect-delay 5s
-    tcp-request content accept if {{ req.ssl_hello_type 1 }} or HTTP
-    tcp-request content reject
-    use_backend statistics-tls if {{ req.ssl_hello_type 1 }}
-    default_backend statistics-plain
-
-backend statistics-plain
-    mode http
-{monitor}    http-request redirect scheme https
-
-backend statistics-tls
-    server page abns@statistics
-
-frontend statistics-page
-    bind abns@statistics ssl crt {STATS_IDENTITY}
-    mode http
-    timeout client 10s
-{monitor}    http-request auth realm galera-swarm unless {{ http_auth(statistics) }}
-.if feature(LUA)
-    http-request use-service lua.members if {{ path / }}
-.endif
-{_METRICS if metrics else ""}    stats enable
-    stats uri /
-    stats refresh 5s
-    stats hide-version
-"""
+    if plan.site:
+        parts += site_sections(plan.site, plan.max_connections, plan.image)
+    return "\n".join(parts)
 
 
 def _common(plan: BalancerPlan) -> str:
@@ -253,7 +156,7 @@ def _member_names(plan: BalancerPlan) -> str:
     return f"""\
 .if feature(LUA)
 backend member-names
-    server-template name 1-{places(plan.members)} {plan.members_name}:3306 {_RESOLVED}
+    server-template name 1-{places(plan.members)} {plan.members_name}:3306 {RESOLVED}
 .endif
 """
 
@@ -341,70 +244,5 @@ def _members(plan: BalancerPlan, pace: str, with_lua: str = "") -> str:
 .if feature(LUA)
     {slots} 0.0.0.0:3306 {checked} disabled{with_lua}
 .else
-    {slots} {plan.members_name}:3306 {checked} {_RESOLVED}
+    {slots} {plan.members_name}:3306 {checked} {RESOLVED}
 .endif"""
-
-
-def _site_frontend(image: str) -> str:
-    """Return the name of the site's frontend.
-
-    From 3.3 on HAProxy refuses a frontend that is named like a backend.
-
-    Earlier releases keep the name that running stacks have, since another configuration restarts them.
-    """
-    return "site" if is_later("haproxy:3.3", image) else "site-visitors"
-
-
-def _site(site: SitePlan, max_connections: int, name: str) -> list[str]:
-    """Return the site's frontend and backends.
-
-    If one replica has the uploads, it gets every request while it is up, because plugins also write files
-    there during a page view. Only page views move to another replica when it loses the database. Visitors get
-    at most half of the connections, which leaves the rest for SQL, on which the replicas themselves depend.
-    """
-    only_files = "!{ method GET HEAD OPTIONS } || { path_beg /wp-admin/ /wp-content/uploads/ }"
-    chosen = f"\n    use_backend site-files if {only_files}" if site.files_name else ""
-    replicas = _replicas("replica", site.replicas_name, site.replicas)
-    frontend = f"""\
-frontend {name}
-    bind :{SITE_PORT}
-    mode http
-    maxconn {max(1, max_connections // 2)}
-    timeout client 1m
-    timeout http-request 10s
-    timeout http-keep-alive 5s
-    option forwardfor{chosen}
-    default_backend site
-"""
-    if not site.files_name:
-        return [frontend, _site_backend("site", SITE_CHECK, [replicas])]
-    files = _replicas("files", site.files_name, 1)
-    # Unlike with backup servers, a request that fails to connect goes to the next replica at once.
-    pages = _site_backend("site", SITE_CHECK, [files, replicas], balance="first")
-    # A replica that cannot serve even a static file is dead, so its sessions are closed. A replica that
-    # is only waiting for the database is not: its requests may still be answered.
-    servers = [f"{files} on-marked-down shutdown-sessions", f"{replicas} backup"]
-    return [frontend, pages, _site_backend("site-files", FILE_CHECK, servers)]
-
-
-def _site_backend(name: str, check: str, servers: list[str], balance: str = "leastconn") -> str:
-    """Return a site backend. Only requests that failed to connect are retried on another replica."""
-    lines = "\n".join(f"    {server}" for server in servers)
-    return f"""\
-backend {name}
-    mode http
-    balance {balance}
-    timeout server 2m
-    retry-on conn-failure
-    option httpchk
-    http-check send meth GET uri {check} ver HTTP/1.1 hdr Host load-balancer
-    http-check expect rstatus ^[23]
-{lines}
-"""
-
-
-def _replicas(name: str, dns_name: str, count: int) -> str:
-    return (
-        f"server-template {name} 1-{places(count)} {dns_name}:80 check inter 3s fastinter 1s fall 2 rise 1"
-        f" observe layer4 error-limit 2 on-error fastinter {_RESOLVED}"
-    )

@@ -12,7 +12,7 @@ from typing import Any
 import bcrypt
 
 from components.galera.ordered import HEALTH_PORT
-from components.load_balancer.config import STATS_USER
+from components.load_balancer.statistics_page import STATS_USER
 from galera_swarm.services.checks.checks_agent.report import METRICS_PORT
 from galera_swarm.settings.model.monitoring import ACCOUNT
 

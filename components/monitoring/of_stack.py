@@ -13,7 +13,7 @@ from components.galera import Cluster
 from components.galera.tls import own_accounts_need_tls, trusted_by_own_clients
 from components.infrastructure import Infrastructure, ServiceHost
 from components.load_balancer import LoadBalancer
-from components.load_balancer.config import STATS_PORT
+from components.load_balancer.statistics_page import STATS_PORT
 from components.monitoring import config, engine
 from components.monitoring.component import MEMBERS, SERVER, Monitoring, MonitoringArgs, made_password
 from components.monitoring.config import Target, Targets

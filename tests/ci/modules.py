@@ -334,7 +334,7 @@ MODULES = (
     ),
     Module("galera_service/upgrade", 2, 42, _supervisor("lifecycle/upgrade", "flavors/")),
     Module("galera_service/wordpress_installation", 3, 18, "services/wordpress/"),
-    Module("galera_service/wordpress_site", 2, 8, f"{_WORDPRESS} components/load_balancer/config.py"),
+    Module("galera_service/wordpress_site", 2, 8, f"{_WORDPRESS} components/load_balancer/site.py"),
     Module(
         "galera_service/writer",
         6,

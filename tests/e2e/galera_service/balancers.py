@@ -12,14 +12,8 @@ from pathlib import Path
 from components.dead_peers import BALANCER_SYSCTLS
 from components.load_balancer.client_address import NUMBER_VARIABLE, secret_section
 from components.load_balancer.component import programs
-from components.load_balancer.config import (
-    STATS_IDENTITY,
-    STATS_PORT,
-    STATS_USER,
-    BalancerPlan,
-    configuration,
-    statistics_page,
-)
+from components.load_balancer.config import BalancerPlan, configuration
+from components.load_balancer.statistics_page import STATS_IDENTITY, STATS_PORT, STATS_USER, statistics_page
 from galera_swarm.settings.model.load_balancer import LoadBalancer
 from galera_swarm.settings.writers import WRITERS_VARIABLE
 from tests import https

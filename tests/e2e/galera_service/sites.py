@@ -12,7 +12,8 @@ from typing import Any
 import requests
 
 from components.load_balancer.component import programs
-from components.load_balancer.config import SITE_PORT, BalancerPlan, SitePlan, configuration
+from components.load_balancer.config import BalancerPlan, configuration
+from components.load_balancer.site import SITE_PORT, SitePlan
 from components.wordpress.component import ALIAS, FILES_SERVICE, SERVICE
 from components.wordpress.files import ENVIRONMENT, INSIDE, REPLICA_FILES, WEB_ROOT
 from galera_swarm.settings.model.wordpress import WordPress

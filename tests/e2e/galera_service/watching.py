@@ -11,7 +11,7 @@ import aiosmtpd
 from pydantic import SecretStr
 
 from components.etcd import CLIENT_PORT
-from components.load_balancer.config import STATS_PORT
+from components.load_balancer.statistics_page import STATS_PORT
 from components.monitoring import config, grafana
 from components.monitoring.config import Target, Targets
 from components.monitoring.messages import alertmanager

@@ -2,7 +2,10 @@
 
 import pytest
 
-from components.load_balancer.config import BalancerPlan, SitePlan, configuration, places, statistics_page
+from components.load_balancer.config import BalancerPlan, configuration
+from components.load_balancer.site import SitePlan
+from components.load_balancer.slots import places
+from components.load_balancer.statistics_page import statistics_page
 from components.server_plan import host_plan
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.redeploy import again

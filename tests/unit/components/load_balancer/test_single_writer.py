@@ -5,7 +5,8 @@ from typing import Any
 
 import pytest
 
-from components.load_balancer.config import BalancerPlan, configuration, statistics_page
+from components.load_balancer.config import BalancerPlan, configuration
+from components.load_balancer.statistics_page import statistics_page
 from components.stack import deploy
 from galera_swarm.settings import writers
 from galera_swarm.settings.deployed import deployed_resources

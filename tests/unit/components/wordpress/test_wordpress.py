@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from components.load_balancer.config import BalancerPlan, SitePlan, configuration
+from components.load_balancer.config import BalancerPlan, configuration
+from components.load_balancer.site import SitePlan
 from components.server_plan import host_plan
 from tests.unit.components.fake_engine import FakeEngine, opened
 from tests.unit.components.fake_plan import RefusedError
