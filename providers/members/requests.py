@@ -3,7 +3,7 @@
 import json
 import shlex
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Protocol
 
 from providers.containers import NOT_RUNNING, require_container
@@ -50,7 +50,8 @@ def in_member(server: Server, member: str | Container, script: str, *, seconds: 
     found = f"c={shlex.quote(member.name)}" if isinstance(member, Container) else require_container(member)
     command = (
         f"{found}; "
-        'case $(docker inspect -f "{{.State.Paused}}" "$c") in true) '
+        f"case $(timeout {min(seconds, 10)} "
+        'docker inspect -f "{{.State.Paused}}" "$c") in true) '
         f'echo "its container is paused" >&2; exit {NOT_RUNNING};; esac; '
         f'exec timeout -k 2 {seconds} docker exec -i "$c" bash -s'
     )
@@ -79,7 +80,8 @@ def ask(
     has_supervisor = done.stdout.startswith(_MARKER)
     if not done.ok:
         is_silent = has_supervisor or done.exit_status in TIMED_OUT
-        return Reply(failure=failure_of(done), exit_status=done.exit_status, is_silent=is_silent)
+        failure = failure_of(replace(done, stdout="") if has_supervisor else done)  # It may hold a secret.
+        return Reply(failure=failure, exit_status=done.exit_status, is_silent=is_silent)
     if not has_supervisor:
         return Reply(content=older.reply_in(request, done.stdout))
     try:
