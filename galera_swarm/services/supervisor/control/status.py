@@ -44,10 +44,15 @@ class Status:
         }
 
     def read(self, statement: str) -> Reply:
+        """It may run as root, and a SELECT may call a function that writes."""
+        if not statement.startswith(("SELECT ", "SHOW ")):
+            message = "it reads with only SELECT and SHOW"
+            raise RefusedError(message)
         try:
-            return {"rows": [list(map(str, row)) for row in self._rows([statement], 10)]}
+            rows = self._rows(["SET SESSION TRANSACTION READ ONLY", statement], 10)
         except SqlError as exc:
             raise RefusedError(sql.error_text(exc)) from exc
+        return {"rows": [list(map(str, row)) for row in rows]}
 
     def describe(self, *, with_tables: bool = False) -> Reply:
         """The member's own state is stale while its server hangs, so that is asked too."""

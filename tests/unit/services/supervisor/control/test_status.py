@@ -142,3 +142,15 @@ def test_a_read_falls_back_on_another_account_or_is_refused(member: Parts) -> No
     server.errors["root"] = DOWN
     with pytest.raises(RefusedError, match="ERROR 1045"):
         asked.read("SELECT 'engine'")
+
+
+def test_a_read_gives_no_account_a_chance_to_write(member: Parts) -> None:
+    """A statement that the monitor may not run would be repeated as root."""
+    sent: list[str] = []
+    session = FakeSession(lambda statement: sent.append(statement) or [])
+    asked = replace(member.status, connect=lambda *_: session)
+    for statement in ("DROP DATABASE shop", "SET GLOBAL read_only = OFF", "SHUTDOWN"):
+        with pytest.raises(RefusedError, match="only SELECT and SHOW"):
+            asked.read(statement)
+    asked.read("SELECT shop.next_ticket()")
+    assert sent == ["SET SESSION TRANSACTION READ ONLY", "SELECT shop.next_ticket()"]
