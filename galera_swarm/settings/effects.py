@@ -140,10 +140,16 @@ _RESTART = (
     _rule(
         Effect.RESTART,
         "The backup services that use the value restart. A running backup is retried.",
-        "backup: schedule verify password image storeImage agentImage memoryMb",
+        "backup: schedule verify password image storeImage memoryMb",
         "backup.to: accessKey secretKey region caCertificate",
         "backup.restoreFrom: kind server path endpoint bucket prefix accessKey secretKey region",
         "backup.restoreFrom: caCertificate password clusterName",
+    ),
+    _rule(
+        Effect.RESTART,
+        "`cluster-checks` and the backup and replication agents restart. A running backup is retried. Each"
+        " member uses the new Python from its next restart.",
+        "backup: agentImage",
     ),
     _rule(
         Effect.RESTART,
