@@ -26,9 +26,9 @@ from bench.database.sysbench import (
 from bench.stage import Stage
 from galera_swarm.settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.balancers import IMAGE as BALANCER
 from tests.e2e.galera_service.balancers import Balancers
+from tests.e2e.galera_service.default_cluster import use_tls
 from tests.e2e.galera_service.members import Members
 
 IMAGE = "mariadb:11.8"
@@ -82,16 +82,8 @@ def _cluster(*, encrypted: bool) -> Iterator[Access]:
 
 def _with_tls(members: Members, place: Path) -> Path:
     """Gives the members certificates and enables TLS. Returns the directory with the client's files."""
-    member_files, clients = place / "tls", place / "clients"
-    member_files.mkdir()
-    clients.mkdir()
-    # A test CA: `lay` issues a certificate with its key into its directory, and `put` writes a file there.
-    authority = Authority(member_files)
-    authority.lay("clients.pem")
-    authority.lay("members.pem")
-    authority.put("members-authority.pem", authority.certificate)
-    members.mounts = [f"{member_files}:/etc/galera-swarm/tls:ro"]
-    members.settings = ["GALERA_TLS_CLIENTS=optional", "GALERA_TLS_MEMBERS=required"]
+    authority = use_tls(members)
+    (clients := place / "clients").mkdir()
     authority.directory = clients
     authority.put("client-cert.pem", unshown := _unused_client_certificate())
     authority.put("client-key.pem", unshown)

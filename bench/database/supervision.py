@@ -3,13 +3,17 @@
 import re
 import statistics
 import time
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Self
 
-from bench.database.release import OURS, RELEASED
+from bench.database.release import RELEASED
 from bench.idle import processor_seconds
 from bench.stage import Stage
 from tests.e2e.galera_service.default_cluster import NUMBERS, default_cluster
-from tests.e2e.galera_service.members import Members
+from tests.e2e.galera_service.members import Members, docker
 
 STEP, IDLE_SECONDS, CRASHES = "supervision", 60, 3
 
@@ -17,62 +21,65 @@ STEP, IDLE_SECONDS, CRASHES = "supervision", 60, 3
 def supervision(stage: Stage) -> None:
     """Both clusters idle at the same time, each with its load balancer's checks."""
     with ExitStack() as stack:
-        clusters = {
-            name: stack.enter_context(default_cluster(is_release=name == RELEASED)).members
-            for name in (OURS, RELEASED)
-        }
-        for members in clusters.values():
+        clusters = [
+            stack.enter_context(default_cluster(is_release=is_release, has_tls=True)).members
+            for is_release in (False, True)
+        ]
+        for members in clusters:
             members.await_lifelines(*NUMBERS)
-        before, begun = {name: _seconds(members) for name, members in clusters.items()}, time.monotonic()
-        time.sleep(IDLE_SECONDS)  # This is the measured period.
-        used = {name: _seconds(members) - before[name] for name, members in clusters.items()}
-        percent = {name: 100 * seconds / (time.monotonic() - begun) for name, seconds in used.items()}
-        stage.ratio(
-            STEP,
-            f"idle CPU against that of {RELEASED}, in % of a core",
-            percent[OURS],
-            percent[RELEASED],
-            0.3,
-        )
-        ours, theirs = (_megabytes(members) for members in clusters.values())
-        stage.note(
-            STEP,
-            f"memory beyond that of {RELEASED}",
-            ours - theirs,
-            unit="MB",
-            target=20.0,
-            note=f"{ours:.0f} - {theirs:.0f}",
-        )
-        turns = [[_crash(members) for members in clusters.values()] for _ in range(CRASHES)]
+        _idle(stage, clusters)
+        turns = [[_crash(members) for members in clusters] for _ in range(CRASHES)]
         ours, theirs = map(statistics.median, zip(*turns, strict=True))
         stage.ratio(STEP, f"all killed until all Synced, against {RELEASED}", ours, theirs, 0.5)
 
 
-def _server(members: Members, n: int) -> str:
-    return f"/proc/{members.state(n, 'server_pid')}"
+@dataclass(frozen=True)
+class _Container:
+    """A member's files, read from outside, since a `docker exec` would count as the container's work."""
 
+    cgroup: Path
+    server: Path
 
-def _seconds(members: Members) -> float:
-    """Return a container's mean CPU time without its server's, which a stat file has in hundredths."""
-    total = 0.0
-    for n in NUMBERS:
-        cgroup = "cat /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || cat /sys/fs/cgroup/cpu.stat"
-        server, _, container = members.inside(n, f"cat {_server(members, n)}/stat; {cgroup}").partition("\n")
-        total += processor_seconds(container) - sum(map(int, server.split()[13:15])) / 100
-    return total / len(NUMBERS)
+    @classmethod
+    def of(cls, members: Members, n: int) -> Self:
+        root = Path("/proc", docker("inspect", "--format={{.State.Pid}}", members.name(n)), "root")
+        return cls(root / "sys/fs/cgroup", root / "proc" / members.state(n, "server_pid"))
 
+    def _read(self, first_version: str, second_version: str) -> str:
+        """Return a file of the control group, by its name under cgroup v1 or else under v2."""
+        return next(
+            filter(Path.exists, (self.cgroup / first_version, self.cgroup / second_version))
+        ).read_text()
 
-def _megabytes(members: Members) -> float:
-    """Return a container's mean anonymous memory without its server's."""
-    total = 0
-    for n in NUMBERS:
-        cgroup = "cat /sys/fs/cgroup/memory/memory.stat 2>/dev/null || cat /sys/fs/cgroup/memory.stat"
-        text = members.inside(n, f"cat {_server(members, n)}/status; {cgroup}")
+    def seconds(self) -> float:
+        """Return its CPU time without its server's, which a stat file has in hundredths."""
+        server = sum(map(int, (self.server / "stat").read_text().split()[13:15])) / 100
+        return processor_seconds(self._read("cpuacct/cpuacct.usage", "cpu.stat")) - server
+
+    def megabytes(self) -> float:
+        """Return its anonymous memory without its server's."""
+        text = (self.server / "status").read_text() + self._read("memory/memory.stat", "memory.stat")
         container, server = (
             int(re.findall(rf"(?m)^{name}\s+(\d+)", text)[0]) for name in ("(?:total_rss|anon)", "RssAnon:")
         )
-        total += container - server * 1024
-    return total / len(NUMBERS) / 1e6
+        return (container - server * 1024) / 1e6
+
+
+def _idle(stage: Stage, clusters: Sequence[Members]) -> None:
+    """Compare the means of the clusters' members."""
+    containers = [[_Container.of(members, n) for n in NUMBERS] for members in clusters]
+
+    def means(measure: Callable[[_Container], float]) -> list[float]:
+        return [statistics.mean(map(measure, cluster)) for cluster in containers]
+
+    before = means(_Container.seconds)
+    time.sleep(IDLE_SECONDS)  # This is the measured period.
+    used = zip(before, means(_Container.seconds), strict=True)
+    ours, theirs = (100 * (last - first) / IDLE_SECONDS for first, last in used)
+    stage.ratio(STEP, f"idle CPU against that of {RELEASED}, in % of a core", ours, theirs, 0.3)
+    ours, theirs = means(_Container.megabytes)
+    what, note = f"memory beyond that of {RELEASED}", f"{ours:.0f} - {theirs:.0f}"
+    stage.note(STEP, what, ours - theirs, unit="MB", target=20.0, note=note)
 
 
 def _crash(members: Members) -> float:

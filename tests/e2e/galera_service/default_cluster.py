@@ -12,6 +12,7 @@ from galera_swarm.settings.model.database import Database
 from galera_swarm.settings.model.load_balancer import LoadBalancer
 from galera_swarm.settings.writers import WRITERS_VARIABLE
 from tests.e2e.cloud import build_image
+from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.balancers import PASSWORD, Balancers
 from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members
 from tests.e2e.releases import checkout_of
@@ -47,7 +48,12 @@ print(json.dumps([galera_environment(database, wan=False), files]))
 
 @contextmanager
 def default_cluster(
-    image: str = IMAGE, *, settings: Sequence[str] = DEFAULTS, my_cnf: str = "", is_release: bool = False
+    image: str = IMAGE,
+    *,
+    settings: Sequence[str] = DEFAULTS,
+    my_cnf: str = "",
+    is_release: bool = False,
+    has_tls: bool = False,
 ) -> Iterator[Balancers]:
     """Yield the load balancer once it has a writer.
 
@@ -61,11 +67,25 @@ def default_cluster(
         stack.callback(balancers.close)
         if is_release:
             _use_release(balancers, checkout_of(RELEASE, scratch / "release"))
+        if has_tls:
+            use_tls(members)
         (scratch / "user.cnf").write_text(my_cnf)
         members.bootstrap(*NUMBERS)
         balancers.start(1)
         balancers.await_first_writer()
         yield balancers
+
+
+def use_tls(members: Members) -> Authority:
+    """Give the members certificates and a new stack's TLS settings, from their next start."""
+    (directory := members.scratch / "tls").mkdir()
+    authority = Authority(directory)
+    authority.lay("clients.pem")
+    authority.lay("members.pem")
+    authority.put("members-authority.pem", authority.certificate)
+    members.mounts = [*members.mounts, f"{directory}:/etc/galera-swarm/tls:ro"]
+    members.settings = [*members.settings, "GALERA_TLS_CLIENTS=optional", "GALERA_TLS_MEMBERS=required"]
+    return authority
 
 
 def _use_release(balancers: Balancers, checkout: Path) -> None:
