@@ -3,7 +3,6 @@
 import fcntl
 import os
 import re
-import sys
 from collections.abc import Iterable
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
@@ -70,11 +69,3 @@ class Kernel:
             filesystems = (path for path in Path(self.btrfs).iterdir() if path.name.replace("-", "") == uuid)
             return [device.name.encode() for path in filesystems for device in path.glob("devices/*")]
         return []
-
-    def free_kib(self) -> int:
-        """A disk that fails is not known to be full."""
-        try:
-            space = os.statvfs(self.data_dir)
-        except OSError:
-            return sys.maxsize
-        return space.f_bavail * space.f_frsize >> 10

@@ -6,6 +6,7 @@ Every method may block, since the volume's disk may hang. Those that write raise
 import ctypes
 import os
 import re
+import sys
 from contextlib import suppress
 from pathlib import Path
 
@@ -137,12 +138,15 @@ class Volume:
         space = os.statvfs(self.data)
         return space.f_bavail * space.f_frsize >> 10, space.f_blocks * space.f_frsize >> 10
 
-    def room_left(self) -> str:
-        """Return a suffix for messages if the volume is nearly full. One that fails is not known to be."""
+    def left_kib(self) -> int:
+        """A disk that fails is not known to be full."""
         with suppress(OSError):
-            if (free := self.space_kib()[0]) < _LOW_KIB:
-                return f"; the data volume has only {free} KiB left"
-        return ""
+            return self.space_kib()[0]
+        return sys.maxsize
+
+    def room_left(self) -> str:
+        """Return a suffix for messages if the volume is nearly full."""
+        return f"; the data volume has only {free} KiB left" if (free := self.left_kib()) < _LOW_KIB else ""
 
     def peer_addresses(self) -> list[str]:
         """Return those at which peers were last reached (exchange/addresses.py)."""

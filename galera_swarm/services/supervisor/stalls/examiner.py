@@ -76,17 +76,13 @@ class Examiner:
 
     def check_space(self) -> None:
         """Galera counts a transaction only once it is in the gcache, so a full member shows no backlog."""
-        if self.kernel.free_kib() < LEAST_KIB:
+        if self.state.volume.left_kib() < LEAST_KIB:
             self.poller.idle_backlog = None
 
     def report_low_space(self) -> None:
         """Warn of a filling disk before it causes a failure."""
-        if self.state.running_server() and (room := self._room()):
-            self._reports.report("disk-low", room)
-
-    def _room(self) -> str:
-        free_kib = self.kernel.free_kib()
-        return f"the data volume has only {free_kib} KiB left" if free_kib < rules.LOW_KIB else ""
+        if self.state.running_server() and (room := self.state.volume.room_left()):
+            self._reports.report("disk-low", room.removeprefix("; "))
 
     def _examine(self, sampler: Sampler) -> None:
         self._sampler, self._position = sampler, sampler.status.position
@@ -204,9 +200,9 @@ class Examiner:
         if self._recorded == (status, cause):
             return
         self._recorded = self.state.stall = status, cause
-        position, room = "-" if self._position is None else self._position, self._room()
+        position = "-" if self._position is None else self._position
         text = f"This member stopped applying transactions at seqno {position} because {_EXPLANATIONS[cause]}"
-        self._reports.set_reason(cause, f"{text}; {room}" if room else text)
+        self._reports.set_reason(cause, text + self.state.volume.room_left())
 
     def _record_incident(self, cause: Cause, remedy: str) -> None:
         self._reports.record_incident(

@@ -36,7 +36,7 @@ class Sampler:
             self._readings,
         )
         threads = kernel.threads(self._state.server_pid, sessions.threads)
-        now = Readings(threads=threads, disk=kernel.disk(), free_kib=kernel.free_kib())
+        now = Readings(threads=threads, disk=kernel.disk(), free_kib=self._state.volume.left_kib())
         self._readings = replace(now, threads={**before.threads, **threads})
         return Sample(
             cause=find_cause(sessions, before, now, is_behind=is_behind),

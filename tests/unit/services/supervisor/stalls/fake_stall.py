@@ -62,6 +62,7 @@ class FakeStall:
         self.member = FakeMember(self.root)
         self.state, self.done, self.step, self._shown = self.member.state, [], 0, ""
         self.state.kill = lambda *sent: self._note("kill" if sent == (PID, SIGKILL) else f"sends {sent}")
+        self.state.volume.space_kib = lambda: (self.kilobytes, 1 << 21)
         self.state.log.write_text(self.log)
         self.now = 0.0
         self.view = ",".join(["m2", *(f"p{n}" for n in range(len(self.others)))])
@@ -135,6 +136,3 @@ class FakeStall:
 
     def disk(self):
         return Disk()
-
-    def free_kib(self):
-        return self.kilobytes

@@ -28,9 +28,6 @@ class FakePausedDisk:
     def disk(self):
         return Disk()
 
-    def free_kib(self):
-        return 1 << 20
-
     def wait(self, seconds=999):
         self.stall.now = min(self.stall.now + seconds, self.polled_at)
         return self.stall.now == self.polled_at

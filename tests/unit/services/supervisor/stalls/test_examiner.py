@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from galera_swarm.services.agent_common.locks import IS_LOCKED
-from galera_swarm.services.supervisor.kernel import Kernel
 from galera_swarm.services.supervisor.member import Drain
 from galera_swarm.services.supervisor.stalls.server import RELAXED_FLOW_LIMIT
+from galera_swarm.services.supervisor.volume import Volume
 from providers.galera.reports import parse_report
 from tests.unit.services.supervisor.fakes import (
     DENIED,
@@ -316,5 +316,5 @@ def test_a_full_directory_stops_no_remedy(tmp_path, monkeypatch, samples, client
 def test_nor_does_a_volume_that_cannot_be_read(tmp_path):
     stall = FakeStall(tmp_path, HANGS, "pausing", [AHEAD, AHEAD])
     stall.state.volume.keep = stall.state.log
-    stall.free_kib = Kernel(stall.state.log / "data").free_kib
+    stall.state.volume.space_kib = Volume(stall.state.log / "data").space_kib
     assert stall.examine() == RESTART

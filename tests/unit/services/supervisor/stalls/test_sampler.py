@@ -29,11 +29,6 @@ EXT4 = "202:32 /v {} rw master:1 - ext4 /dev/root rw"
 
 @dataclass(frozen=True)
 class FakeKernel(Kernel):
-    kilobytes: int = 1 << 20
-
-    def free_kib(self):
-        return self.kilobytes
-
     def show(self, threads, disk, mount=EXT4, reads=1):
         """A thread is STATE NANOSECONDS SWITCHES, and the disk WRITES IN_PROGRESS."""
         files = {"self/mountinfo": f"9 8 {mount.format(self.data_dir)}"}
@@ -64,13 +59,14 @@ def client(statement):
 
 def sampled(root, rows, threads, disk, *, kilobytes=1 << 20, is_behind=False, **replies):
     """Each session's thread has its id plus 100."""
-    kernel = FakeKernel(root, str(root / "proc"), kilobytes=kilobytes)
+    kernel = FakeKernel(root, str(root / "proc"))
     usual = {
         "PROCESSLIST": rows,
         "tid": [(each[0], each[0] + 100) for each in rows],
         "STATUS": [(b"wsrep_last_committed", b"10")],
     }
     session, state = FakeSession(usual | replies), FakeMember(root).state
+    state.volume.space_kib = lambda: (kilobytes, 1 << 21)
     sampler = Sampler(state, StalledServer(state, lambda: session, None), kernel, 10)
     for n in (0, 1):
         kernel.show({thread: facts[n] for thread, facts in threads.items()}, disk[n])
