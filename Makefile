@@ -154,7 +154,7 @@ ifneq ($(IS_CLONE),)
 
 # One pool with the longest parts first, so that no core waits for a part to end.
 test: venv ## the unit and contract tests, without root, Docker or Pulumi
-	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(UNIT_PARTS:%=unit-%) test-contract
+	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(QUICK_PARTS:%=unit-%)
 
 test-all: setup ## every test that has not yet passed on this source, with the faults and the VM: several hours
 	@$(VENV)/python -c 'import sys; from tests.e2e.cloud import answers; sys.exit(answers())' || \
@@ -170,23 +170,27 @@ test-long: ## only the tests of test-e2e that are marked long
 
 # A part is one process. More parts would each import all packages again, and xdist workers would each collect all
 # tests and receive them one by one, which adds a tenth to the work.
-UNIT_PARTS := components rest services cli providers
-# These spend their time in other processes: bash, iptables, pip, mypy and whole programs.
-SCRIPT_PARTS := projects host
-PARTS := $(UNIT_PARTS) $(SCRIPT_PARTS)
-UNIT_projects := $(addprefix tests/unit/,launcher/test_real_projects.py docs/test_own_program.py components/existing/test_hetzner_example.py)
+QUICK_PARTS := components rest services contract cli providers
+UNIT_PARTS := $(filter-out contract,$(QUICK_PARTS))
+# These spend their time in other processes: bash, iptables, make, pip, mypy and whole programs.
+SCRIPT_PARTS := projects host aerospike
+PARTS := $(QUICK_PARTS) $(SCRIPT_PARTS)
+UNIT_projects := $(addprefix tests/unit/,launcher/test_real_projects.py docs/test_own_program.py \
+	components/existing/test_hetzner_example.py cli/commands/test_make.py ci/test_script.py)
 UNIT_host := tests/unit/components/host
+UNIT_aerospike := tests/contract/aerospike
 NO_SCRIPTS := $(addprefix --ignore ,$(UNIT_projects) $(UNIT_host))
 UNIT_components := tests/unit/components $(NO_SCRIPTS)
 UNIT_rest := tests/unit $(addprefix --ignore tests/unit/,components services cli providers) $(NO_SCRIPTS)
 UNIT_services := tests/unit/services
-UNIT_cli := tests/unit/cli
+UNIT_cli := tests/unit/cli $(NO_SCRIPTS)
 UNIT_providers := tests/unit/providers
+UNIT_contract := tests/contract --ignore $(UNIT_aerospike)
 
 test-unit: venv ## the unit tests of the Python code, without Docker or Pulumi
 	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(UNIT_PARTS:%=unit-%)
 
-test-scripts: venv ## the servers' shell scripts and firewall, and projects with the installed package; without Docker or Pulumi
+test-scripts: venv ## the slow tests of real processes: shell scripts, the firewall, make, installed projects, fake Aerospike nodes
 	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(SCRIPT_PARTS:%=unit-%)
 
 .PHONY: $(PARTS:%=unit-%)
@@ -194,7 +198,7 @@ $(PARTS:%=unit-%): unit-%:
 	@$(VENV)/python -m pytest -q $(IN_MEMORY) $(UNIT_$*) | (trap "" INT; exec sed -u 's/^/$*: /')
 
 test-contract: venv ## the SoftLayer provider and stock client against the sandbox's API, without Docker
-	@$(VENV)/python -m pytest -q -n $(WORKERS) $(IN_MEMORY) tests/contract
+	@$(VENV)/python -m pytest -q -n $(WORKERS) $(IN_MEMORY) $(UNIT_contract)
 
 # A selection need not match in every part, so the parts note in the file MATCHED that they ran a test.
 test-e2e: ## the end-to-end tests, with real Pulumi, swarm and SQL (E2E="-k name" selects)

@@ -216,13 +216,15 @@ def test_a_selection_that_matches_no_test_fails(tmp_path, target, status_of_reco
     assert (done.returncode == 0) is succeeds, done.stderr
 
 
-def test_each_file_of_unit_tests_runs_in_one_part() -> None:
+def test_each_file_of_unit_and_contract_tests_runs_in_one_part() -> None:
     command = ["make", "--dry-run", "test", "test-scripts", "WORKERS=1"]
     shown = subprocess.check_output(command, cwd=ROOT, env={"PATH": os.environ["PATH"]}, text=True)
     found = []
-    for words in re.findall(r"-m pytest .*?(tests/unit.*?) \|", shown):
+    for words in re.findall(r"-m pytest .*?(tests/.*?) \|", shown):
         ignored = [ROOT / path for path in re.findall(r"--ignore (\S+)", words)]
         for path in (ROOT / word for word in re.sub(r"--ignore \S+", "", words).split()):
             files = [path] if path.is_file() else path.rglob("test_*.py")
             found += [file for file in files if not any(map(file.is_relative_to, ignored))]
-    assert sorted(found) == sorted((ROOT / "tests/unit").rglob("test_*.py"))
+    assert sorted(found) == sorted(
+        file for name in ("unit", "contract") for file in (ROOT / "tests" / name).rglob("test_*.py")
+    )

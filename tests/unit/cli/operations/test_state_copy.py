@@ -1,11 +1,13 @@
 """Tests which state counts as outdated, what `recover-state` may overwrite, and the copy on a server."""
 
+import hashlib
 import json
 import subprocess
 import textwrap
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -246,6 +248,7 @@ def from_file(tmp_path: Path, text: str, **environment: str) -> Bundle:
 
 
 def test_the_repositorys_copy_opens_only_with_the_passphrase(tmp_path, monkeypatch, alice):
+    monkeypatch.setattr(hashlib, "scrypt", cache(hashlib.scrypt))  # slow by design
     monkeypatch.delenv("PULUMI_CONFIG_PASSPHRASE_FILE", raising=False)
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "that of staging")
     written = replace(bundle_of(state(alice, 1), stored(state(alice, 1))), project=PROJECT)
