@@ -13,18 +13,12 @@ from shlex import quote
 from components.galera.script_comments import without_comments, without_docstrings
 
 
-class BundleError(ValueError):
-    """A script cannot be bundled unchanged."""
-
-
 def bundle(scripts: Mapping[str, str], *, into: str, start: str = "", first: str = "") -> str:
     """Return a bash script that writes `scripts` (name to text) below `into`, then executes the one named
     `start`, if any. first: the path of another bundle to unpack, since a Docker config holds at most 500 KiB.
 
     It needs only bash and coreutils. It is not compressed, because its digest decides whether containers are
     recreated, and compressed data differs between zlib versions.
-
-    Raises BundleError if a text does not end with a newline, or contains its own end marker.
     """
     paths = {name: quote(f"{into}/{name}") for name in sorted(scripts)}
     directories = sorted({quote(f"{into}/{name}".rpartition("/")[0]) for name in scripts})
@@ -32,12 +26,8 @@ def bundle(scripts: Mapping[str, str], *, into: str, start: str = "", first: str
     lines = ["#!/bin/bash", "trap 'exit 143' TERM", "set -euo pipefail", "umask 022"]
     lines += [f"bash {quote(first)}"] * bool(first)
     lines.append(f"mkdir -p {' '.join(directories)}")
-    for name, path in paths.items():
-        text, end = scripts[name], f"### end of {name}"
-        if not text.endswith("\n") or end in text.split("\n"):
-            problem = f"{name} cannot be bundled: let it end with a newline, and have no line {end!r}"
-            raise BundleError(problem)
-        lines += [f"cat >{path} <<{quote(end)}", text.removesuffix("\n"), end]
+    # printf is built in. A process for each file would delay every start of a member.
+    lines += [f"printf %s {quote(scripts[name])} >{path}" for name, path in paths.items()]
     lines += [f"chmod 0555 {' '.join(paths.values())}", *([f'exec {paths[start]} "$@"'] if start else [])]
     return "\n".join(lines) + "\n"
 
@@ -65,7 +55,4 @@ def pymysql_texts() -> dict[str, str]:
     spec = find_spec("pymysql")
     library = Path(spec.origin if spec and spec.origin else "").parent
     paths = {path.relative_to(library.parent).as_posix(): path for path in library.rglob("*.py")}
-    return {
-        name: without_comments(name, path.read_text("utf-8").rstrip("\n") + "\n")
-        for name, path in paths.items()
-    }
+    return {name: without_comments(name, path.read_text("utf-8")) for name, path in paths.items()}

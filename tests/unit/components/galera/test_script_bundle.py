@@ -10,16 +10,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from components.galera.script_bundle import BundleError, bundle, without_docstrings
+from components.galera.script_bundle import bundle, without_docstrings
 
 START = '#!/bin/bash\nprintf "%s\\n" "$$" "$@" "${0%/*}" "$PWD"\n'
 NAMES = st.from_regex(r"[a-z][a-z_-]{0,8}(\.sh)?", fullmatch=True)
 #: What a shell would take for more than text, beside text of any kind without NULs and lone CRs.
 TEXTS = st.lists(
-    st.sampled_from(["$HOME", "`id`", "\\", "'", '"', "EOF", "### end of", "$(exit 3)", "\n", "é\t"])
+    st.sampled_from(["$HOME", "`id`", "\\", "'", '"', "%s", "-v", "$(exit 3)", "\n", "é\t"])
     | st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0\r")),
     max_size=8,
-).map(lambda parts: "".join(parts) + "\n")
+).map("".join)
 
 
 def unpack(scripts: dict[str, str], into: Path, *arguments: str) -> list[str]:
@@ -71,12 +71,6 @@ def test_a_stop_while_unpacking_is_handled(tmp_path: Path) -> None:
     stopped = subprocess.run(["bash", "-c", f"mkdir() {{ kill $$; }}\n{program}"], check=False)
     assert stopped.returncode == 143
     assert not (tmp_path / "start").exists()
-
-
-@pytest.mark.parametrize("text", ["true", "", "true\n### end of start\nfalse\n"])
-def test_a_text_that_would_not_arrive_whole_is_refused(text: str) -> None:
-    with pytest.raises(BundleError, match="start cannot be bundled"):
-        bundle({"start": text}, into="/opt/x", start="start")
 
 
 def test_the_order_of_the_scripts_makes_no_difference() -> None:
