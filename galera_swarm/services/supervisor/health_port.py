@@ -34,10 +34,10 @@ class HealthPort:
     ) -> None:
         self._listener, self._answer, self._loop = listener, answer, asyncio.get_running_loop()
         self._headers = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
-        self._serving: set[asyncio.Task[None]] = set()  # The loop does not keep its tasks alive.
         listener.setblocking(False)
-        # The thread then wakes once for a connection and its request.
+        # With these, the loop takes one turn for a connection, its request and the answer (from Python 3.12).
         listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, 1)
+        self._loop.set_task_factory(getattr(asyncio, "eager_task_factory", None))
         self._listen()
 
     def _listen(self) -> None:
@@ -49,19 +49,16 @@ class HealthPort:
         except OSError:  # Without file descriptors, the loop would spin.
             self._loop.remove_reader(self._listener)
             self._loop.call_later(0.1, self._listen)
-        else:
-            self._serving.add(self._loop.create_task(self._serve(connection, address)))
+            return
+        if not (serving := self._loop.create_task(self._serve(connection, address))).done():
+            self._loop.call_later(_REQUEST_SECONDS, serving.cancel)
 
     async def _serve(self, connection: socket.socket, address: str) -> None:
-        try:
-            with connection, suppress(OSError):
-                connection.setblocking(False)
-                async with asyncio.timeout(_REQUEST_SECONDS):
-                    if head := await self._read_head(connection):
-                        reply = await self._answer(_parse(address, head))
-                        await self._loop.sock_sendall(connection, self._response(*reply))
-        finally:
-            self._serving.discard(asyncio.current_task())
+        with connection, suppress(OSError):
+            connection.setblocking(False)
+            if head := await self._read_head(connection):
+                reply = await self._answer(_parse(address, head))
+                await self._loop.sock_sendall(connection, self._response(*reply))
 
     async def _read_head(self, connection: socket.socket) -> bytes:
         """Return nothing if it is incomplete or too long."""
