@@ -49,6 +49,7 @@ jobs:
         run: |
           make up
           make test
+          make test-scripts
           make test-story
 
       - name: The production example in the sandbox, sized for a runner, and its drill
