@@ -120,6 +120,11 @@ class Balancers:
         eventually("one writer of all", agree)
         return found.pop()
 
+    def lack_writer(self) -> bool:
+        """Return whether none has a member for new clients of the writer port."""
+        rows = (row for n in range(1, len(self.endpoints) + 1) for row in self._rows("writer", n))
+        return not any(row["status"].startswith("UP") for row in rows)
+
     def await_first_writer(self) -> None:
         """Waits for galera-1. Until its first checks, a load balancer may send clients to any member."""
         eventually("one writer", lambda: sum(self.servers("writer").values()) == 1)

@@ -1,7 +1,8 @@
 """The choice of the writer, with two load balancers and three members as plain containers."""
 
 import contextlib
-import subprocess
+import select
+import socket
 from collections.abc import Iterator
 
 import pymysql
@@ -20,6 +21,8 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 #: Longest time without an acknowledged write on a busy machine; the aim on a quiet one is 3 s.
 KILLED_LIMIT_SECONDS = 20.0
+#: The first byte of a server's greeting, which is the protocol's version.
+GREETING = b"\x0a"
 
 
 @pytest.fixture(scope="module")
@@ -70,23 +73,24 @@ def test_the_oldest_member_takes_the_writes_and_does_not_get_them_back(balancers
 
 
 def test_a_client_that_connects_while_there_is_no_writer_waits_for_the_next(balancers: Balancers) -> None:
-    """That happens when a load balancer has the old writer's answer, but not yet the new one's."""
+    """The former writer takes no new clients, and the next one waits for an open transaction."""
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
-    notify = "/opt/galera-swarm/notify --status"
-    with Ledger(balancers.endpoints, members.password, name="gap", pings=True) as ledger:
-        writes(ledger, 20)
-        held = [connect(endpoint, members.password) for endpoint in balancers.endpoints]
-        # Longer than the 0.5 s in which a load balancer notices. The next claim comes up to 0.4 s later, and
-        # must also be noticed before a client's timeout of 2 s.
-        gap = f"{notify} joined; sleep 0.8; {notify} synced"
-        withdrawn = subprocess.Popen(["docker", "exec", members.name(number), "bash", "-c", gap])
-        while withdrawn.poll() is None:
-            for endpoint in balancers.endpoints:
-                connect(endpoint, members.password, seconds=10).close()
-        for connection in held:
-            connection.close()
-    assert ledger.refusals == []
+    with contextlib.ExitStack() as stack:
+        with connect(balancers.endpoints[0], members.password) as held:
+            held.query("CREATE DATABASE gap")
+            held.query("CREATE TABLE gap.t (n INT PRIMARY KEY)")
+            held.begin()
+            held.query("INSERT INTO gap.t VALUES (1)")
+            docker("kill", "--signal=TERM", members.name(number))
+            eventually("no writer", balancers.lack_writer)
+            addresses = [(endpoint.host, endpoint.port) for endpoint in balancers.endpoints]
+            clients = [stack.enter_context(socket.create_connection(each, timeout=20)) for each in addresses]
+            assert not select.select(clients, [], [], 0.5)[0], "neither greeted nor refused"
+        assert [client.recv(4096)[4:5] for client in clients] == [GREETING] * len(clients)
+    docker("wait", members.name(number))
+    members.start(number)
+    members.synced(1, 2, 3)
 
 
 def test_members_that_stop_gracefully_refuse_no_write(balancers: Balancers) -> None:
