@@ -18,7 +18,7 @@ from tests.e2e.ledger import Endpoint, ask, connect
 
 _TIMEOUT_SECONDS, _PACE = 15, 0.3
 #: The table has no key, so the other members scan it for each row. The writer needs a moment, and they need
-#: about as long as it takes to evict a silent member.
+#: longer than it takes to evict a silent member.
 _BACKLOG, _BACKLOG_ROWS = "UPDATE booking.batch SET n = n + 1", 8000
 #: An ordinary account, since root can write on a member that is not the writer.
 _USER, _PASSWORD = "booking", "B00king-word"
