@@ -7,6 +7,8 @@ import re
 from collections.abc import Iterable, Iterator
 from itertools import chain, islice
 
+#: How a dump's header and its last line begin. A dump without comments has neither.
+HEADERS, LAST_LINE = (b"-- MySQL dump ", b"-- MariaDB dump "), b"-- Dump completed"
 _USE_MYSQL = b"USE `mysql`;"
 #: This replaces that statement where a dump's system tables are incompatible with ours.
 _FOREIGN_ACCOUNTS = (

@@ -11,6 +11,7 @@ from contextlib import suppress
 from lzma import LZMAError
 from pathlib import Path
 
+from galera_swarm.services.agent_common.dumps import LAST_LINE
 from galera_swarm.settings import collations, my_cnf
 from galera_swarm.settings.checks import images
 from galera_swarm.settings.checks.check import Check, Context
@@ -37,7 +38,6 @@ _ARCHIVE = b"PK\x03\x04"
 _DUMP_WARNING = re.compile(rb"(?:mysqldump|mariadb-dump): ")
 _HEADER = re.compile(r"-- (?P<kind>MySQL|MariaDB) dump ")
 _OF_ALL = re.compile(r"^-- Host: .*\bDatabase:\s*(?:\(all\))?\s*$", re.MULTILINE)
-_LAST_LINE = b"-- Dump completed"
 _UNREADABLE = (OSError, EOFError, LZMAError, zlib.error)
 
 
@@ -110,7 +110,7 @@ def _fault_of_ending(path: Path) -> str | None:
         ending = tail(path)
     except _UNREADABLE as error:
         return _unreadable(error)
-    if _HEADER.search(beginning[:1000].decode(errors="replace")) and _LAST_LINE not in ending:
+    if _HEADER.search(beginning[:1000].decode(errors="replace")) and LAST_LINE not in ending:
         return (
             'is a truncated dump, without the last line "-- Dump completed": repeat the dump; if you have'
             " edited it and it is complete, end it with that line"

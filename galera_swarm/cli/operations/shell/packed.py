@@ -9,18 +9,17 @@ from threading import Thread
 from typing import IO
 
 from galera_swarm.cli.operations.errors import OperationError
+from galera_swarm.services.agent_common.dumps import HEADERS, LAST_LINE
 
 #: The program for each format, by the format's first bytes.
 _PROGRAMS = {b"\x1f\x8b": "gzip", b"\xfd7": "xz", b"(\xb5": "zstd"}
-#: How a dump's header and its last line begin. A dump without comments has neither.
-_HEADERS, _LAST_LINE = (b"-- MySQL dump ", b"-- MariaDB dump "), b"-- Dump completed"
 
 
 def unpacked(source: io.BufferedReader) -> Iterator[bytes]:
     """Yield the lines, decompressed if need be. Raises OperationError, also for data that is cut short."""
     is_in_dump = False
     for line in _lines(source):
-        is_in_dump = not line.startswith(_LAST_LINE) if is_in_dump else line.startswith(_HEADERS)
+        is_in_dump = not line.startswith(LAST_LINE) if is_in_dump else line.startswith(HEADERS)
         if line.endswith(b"\n") or not is_in_dump:  # half a statement may be valid SQL
             yield line
     if is_in_dump:

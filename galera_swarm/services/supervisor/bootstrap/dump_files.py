@@ -6,6 +6,7 @@ from collections import deque
 from pathlib import Path
 from typing import IO, cast
 
+from galera_swarm.services.agent_common.dumps import HEADERS, LAST_LINE
 from galera_swarm.services.supervisor import programs
 from galera_swarm.services.supervisor.flavors.errors import SetupError
 
@@ -39,9 +40,9 @@ def require_complete_zstd_dump(path: Path) -> None:
         if not first.replace(b"\0", b"").strip():
             message = f"the init script {path.name} is empty, which usually means that the dump failed"
             raise SetupError(message)
-        if re.search(rb"-- (MySQL|MariaDB) dump ", first):
+        if any(header in first for header in HEADERS):
             end = b"".join([first, *deque(iter(lambda: text_of(reader).read(262144), b""), maxlen=2)])
-            if b"-- Dump completed" not in end[-262144:]:
+            if LAST_LINE not in end[-262144:]:
                 lack = 'without the last line "-- Dump completed"'
                 message = f"the init script {path.name} is a truncated dump, {lack}"
                 raise SetupError(message)
