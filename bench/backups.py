@@ -15,6 +15,7 @@ from contextlib import closing, contextmanager
 from itertools import pairwise
 from pathlib import Path
 
+from bench import cgroup
 from bench.database import sysbench
 from bench.production import plain_members
 from bench.stage import Stage
@@ -53,8 +54,6 @@ for turn in range(int(sys.argv[1])):
     print()
 """
 
-#: A container's memory statistics, under cgroup v1 and v2.
-_MEMORY = ("/sys/fs/cgroup/memory/memory.stat", "/sys/fs/cgroup/memory.stat")
 #: ENOUGH FILE...: prints the peak anonymous memory in bytes, once the file ENOUGH exists.
 MOST = """
 enough=$1 most=0; shift
@@ -190,7 +189,7 @@ def watched(*containers: str) -> Iterator[list[float]]:
                 MOST,
                 "sh",
                 f"{room}/{pid}",
-                *(f"/proc/{pid}/root{path}" for path in _MEMORY),
+                *(f"/proc/{pid}/root{path}" for path in cgroup.MEMORY),
             ]
             watches[pid] = subprocess.Popen(words, stdout=subprocess.PIPE)
         try:

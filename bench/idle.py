@@ -3,6 +3,7 @@
 import time
 from dataclasses import dataclass
 
+from bench import cgroup
 from bench.stage import Stage
 from galera_swarm.settings.model.monitoring import Monitoring
 from tests.e2e.cloud import bring_images
@@ -48,40 +49,26 @@ class Cost:
 
 def cost_of(cluster: Cluster, chosen: dict[Member, str], seconds: float) -> Cost:
     """Return the cost of the containers that a `docker ps` filter selects on each member's server."""
-    memory = sum(_memory(text) for text in _read(cluster, chosen, "memory/memory.stat", "memory.stat"))
+    memory = sum(map(cgroup.anonymous_bytes, _read(cluster, chosen, cgroup.MEMORY))) / 2**20
     begun, before = time.monotonic(), _processor(cluster, chosen)
     time.sleep(seconds)
     used = _processor(cluster, chosen) - before
     return Cost(memory, 100 * used / (time.monotonic() - begun))
 
 
-def _memory(stat: str) -> float:
-    facts = dict(line.split(" ", 1) for line in stat.splitlines())
-    return int(facts.get("total_rss") or facts["anon"]) / 2**20
-
-
 def _processor(cluster: Cluster, chosen: dict[Member, str]) -> float:
     """Return the CPU seconds since the containers started."""
-    return sum(
-        processor_seconds(text) for text in _read(cluster, chosen, "cpuacct/cpuacct.usage", "cpu.stat")
-    )
+    return sum(map(cgroup.processor_seconds, _read(cluster, chosen, cgroup.CPU)))
 
 
-def processor_seconds(output: str) -> float:
-    """Return a cgroup's CPU seconds, from its `cpuacct.usage`, or `cpu.stat` under cgroup v2."""
-    words = output.split()
-    return int(words[0]) / 1e9 if len(words) == 1 else int(words[words.index("usage_usec") + 1]) / 1e6
-
-
-def _read(cluster: Cluster, chosen: dict[Member, str], first_version: str, second_version: str) -> list[str]:
-    """Return a file of each container's control group, by its name under cgroup v1 or else under v2."""
+def _read(cluster: Cluster, chosen: dict[Member, str], names: cgroup.Names) -> list[str]:
+    """Return a file of each container's control group."""
     found = []
     for member, which in chosen.items():
         output = cluster.on(
             member,
             f"for each in $(docker ps -q --filter '{which}'); do docker exec $each sh -c"
-            f" 'cat /sys/fs/cgroup/{first_version} 2>/dev/null || cat /sys/fs/cgroup/{second_version}';"
-            " echo ==; done",
+            f" '{cgroup.read_command(names)}'; echo ==; done",
         )
         found += [text.strip() for text in output.split("==") if text.strip()]
     assert found, "no container to measure"

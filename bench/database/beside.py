@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from bench.idle import processor_seconds
+from bench import cgroup
 from tests.e2e.galera_service.members import docker
 
 SERVER = "mariadbd"
@@ -64,6 +64,5 @@ def _processes(container: str) -> list[tuple[int, str]]:
 
 
 def container_seconds(container: str) -> float:
-    """Return a container's CPU time, under either version of cgroups."""
-    read = "cat /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || cat /sys/fs/cgroup/cpu.stat"
-    return processor_seconds(docker("exec", container, "sh", "-c", read))
+    """Return a container's CPU time."""
+    return cgroup.processor_seconds(docker("exec", container, "sh", "-c", cgroup.read_command(cgroup.CPU)))

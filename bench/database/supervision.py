@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Self
 
+from bench import cgroup
 from bench.database.release import RELEASED
-from bench.idle import processor_seconds
 from bench.stage import Stage
 from tests.e2e.galera_service.default_cluster import NUMBERS, default_cluster
 from tests.e2e.galera_service.members import Members, docker
@@ -37,32 +37,23 @@ def supervision(stage: Stage) -> None:
 class _Container:
     """A member's files, read from outside, since a `docker exec` would count as the container's work."""
 
-    cgroup: Path
+    root: Path
     server: Path
 
     @classmethod
     def of(cls, members: Members, n: int) -> Self:
         root = Path("/proc", docker("inspect", "--format={{.State.Pid}}", members.name(n)), "root")
-        return cls(root / "sys/fs/cgroup", root / "proc" / members.state(n, "server_pid"))
-
-    def _read(self, first_version: str, second_version: str) -> str:
-        """Return a file of the control group, by its name under cgroup v1 or else under v2."""
-        return next(
-            filter(Path.exists, (self.cgroup / first_version, self.cgroup / second_version))
-        ).read_text()
+        return cls(root, root / "proc" / members.state(n, "server_pid"))
 
     def seconds(self) -> float:
         """Return its CPU time without its server's, which a stat file has in hundredths."""
         server = sum(map(int, (self.server / "stat").read_text().split()[13:15])) / 100
-        return processor_seconds(self._read("cpuacct/cpuacct.usage", "cpu.stat")) - server
+        return cgroup.processor_seconds(cgroup.read_below(self.root, cgroup.CPU)) - server
 
     def megabytes(self) -> float:
         """Return its anonymous memory without its server's."""
-        text = (self.server / "status").read_text() + self._read("memory/memory.stat", "memory.stat")
-        container, server = (
-            int(re.findall(rf"(?m)^{name}\s+(\d+)", text)[0]) for name in ("(?:total_rss|anon)", "RssAnon:")
-        )
-        return (container - server * 1024) / 1e6
+        server = int(re.findall(r"RssAnon:\s+(\d+)", (self.server / "status").read_text())[0]) * 1024
+        return (cgroup.anonymous_bytes(cgroup.read_below(self.root, cgroup.MEMORY)) - server) / 1e6
 
 
 def _idle(stage: Stage, clusters: Sequence[Members]) -> None:
