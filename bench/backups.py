@@ -1,6 +1,7 @@
 """Measures the binary log's replay, and what restore tests and the archive's checks cost the clients.
 
-The setup is the product's: an agent beside each member, and restic's REST server on the same disk.
+The setup is the product's: a load balancer, an agent beside each member, and restic's REST server on the
+same disk.
 
 Members and their agents are addressed by number. An agent's jobs are `take` (a backup), `fetch` (restore to a
 target) and `prove` (a restore test); `look` prints a job's state.
@@ -23,6 +24,7 @@ from bench.timeline import Lines, show, timed_lines
 from galera_swarm.settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import Agents
+from tests.e2e.galera_service.default_cluster import balanced
 from tests.e2e.galera_service.members import Members, docker
 from tests.e2e.galera_service.random_sql import rows
 
@@ -80,7 +82,7 @@ def _backed_up() -> Iterator[tuple[Members, Agents, sysbench.Access]]:
         agents.secret("repository", f"rest:http://{store}:8000/first/")
         agents.start(1, 2, 3, more=SETTINGS)
         agents.await_first_test()
-        with sysbench.account(lambda text: members.sql(1, text), members.address(1), 3306) as access:
+        with balanced(members) as balancers, sysbench.writer_account(balancers) as access:
             yield members, agents, access
 
 

@@ -14,7 +14,9 @@ from galera_swarm.services.backup.backup_agent.notebook import TABLE
 from galera_swarm.settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import Agents
-from tests.e2e.galera_service.members import NOTES, RUN_DIR, SERVICE, Ledger, Members, docker
+from tests.e2e.galera_service.default_cluster import balanced
+from tests.e2e.galera_service.members import NOTES, RUN_DIR, SERVICE, Members, docker
+from tests.e2e.ledger import Ledger
 
 #: The seconds and the peak MiB of each piece of work.
 Costs = dict[str, tuple[float, float]]
@@ -106,7 +108,7 @@ def _sst(stage: Stage, members: Members, data: Data) -> None:
 
 
 def _backup(stage: Stage, members: Members, data: Data) -> Costs:
-    """Measure a backup on the second member while the first takes writes.
+    """Measure a backup on the second member while a client writes through a load balancer.
 
     Memory includes the repository's server.
     """
@@ -134,10 +136,12 @@ def _backup(stage: Stage, members: Members, data: Data) -> Costs:
             members.sql(1, f"REPLACE INTO {TABLE} VALUES ('{what}', '', UNIX_TIMESTAMP() + 110, '')")  # noqa: S608
         agents.start(2, more=SETTINGS)
         agents.until("the first archived log", lambda: "\nlog\t1" in agents.do(2, "ask", "health"), 300)
-        with Ledger(members, (1,)) as client:
-            begun = time.monotonic()
+        with balanced(members) as balancers, Ledger(balancers.endpoints, members.password) as client:
+            client.await_writes()
+            client.longest_pause_seconds = 0.0
             took = run("backup", agents.name(2), "take")
-            stage.note("backup", f"{data}: write pause", client.longest_gap(begun), target=1.0)
+            client.await_writes()
+        stage.note("backup", f"{data}: write pause", client.longest_pause_seconds, target=1.0)
         agents.until("the cleanup", lambda: "untidy" not in members.inside(2, f"ls {NOTES}/backup"), 300)
         compare("backup", took)
         took = run("restore", agents.name(2), "fetch", members.uuid(1), "-", "backup")

@@ -6,10 +6,9 @@ containers. NOTES is the directory of a member's own state files in its volume.
 
 import shutil
 import subprocess
-import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -17,8 +16,7 @@ from typing import Any
 
 from galera_swarm.settings import sizing, stack_file
 from galera_swarm.settings.model import StackConfig
-from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.authority import Authority
+from tests.e2e.galera_service.default_cluster import default_members
 from tests.e2e.galera_service.members import NOTES, Members, docker
 from tests.e2e.galera_service.random_sql import rows
 from tests.e2e.stack import dev_config
@@ -90,30 +88,20 @@ class Data:
                     rows(session, f"CREATE TABLE bench.t{n} (id INT PRIMARY KEY, {columns}) SELECT 1 AS id")
 
 
-@contextmanager
-def plain_members(options: str = "") -> Iterator[Members]:
-    """Yield members as plain containers that are ready for backups. None runs yet."""
+def plain_members(options: str = "", settings: Sequence[str] = ()) -> AbstractContextManager[Members]:
+    """Return default members that are ready for backups. None runs yet."""
     config = StackConfig.model_validate(example(), strict=False)
-    build_image(image := config.database.effective_image)
     CACHE.mkdir(mode=0o700, exist_ok=True)
-    with (
-        tempfile.TemporaryDirectory(dir=CACHE) as room,
-        closing(Members(Path(room), image=image)) as members,
-    ):
-        (members.scratch / "user.cnf").write_text(f"[mysqld]\n{options}{config.backup.server_options('')}")
-        yield members
+    my_cnf = options + config.backup.server_options("")
+    return default_members(config.database, settings=settings, my_cnf=my_cnf, room=CACHE)
 
 
 @contextmanager
 def seeded(data: Data, *numbers: int) -> Iterator[Members]:
-    """Yield members with the example's derived sizes and TLS between them, each on a copy of the data."""
+    """Yield members with the example's derived sizes, each on a copy of the data."""
     sizes = sizing.environment(StackConfig.model_validate(example(), strict=False))
-    with plain_members(f"innodb_buffer_pool_size={sizes['GALERA_BUFFER_POOL_MB']}M\n") as members:
-        authority = Authority(members.scratch / "secrets")
-        authority.lay("members.pem")
-        authority.put("members-authority.pem", authority.certificate)
-        members.mounts = [f"{authority.directory}:/etc/galera-swarm/tls:ro"]
-        members.settings = ["GALERA_TLS_MEMBERS=required", *map("=".join, sizes.items())]
+    pool = f"innodb_buffer_pool_size={sizes['GALERA_BUFFER_POOL_MB']}M\n"
+    with plain_members(pool, [*map("=".join, sizes.items())]) as members:
         for n in numbers:
             _copy(data.directory(), _volume(members, n))
             members.in_volume(n, f"rm -r /var/lib/mysql/galera.cache {NOTES if n > 1 else ''}; sync")

@@ -12,29 +12,27 @@ import os
 import resource
 import subprocess
 import sys
-import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager
 from dataclasses import asdict
-from pathlib import Path
 
 from bench.database import sysbench
 from bench.database.beside import container_seconds
 from bench.stage import Stage
+from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT
 from galera_swarm.services.replication.replication_agent.copying import copy_databases
 from galera_swarm.services.replication.replication_agent.replica import Replica
 from galera_swarm.services.replication.replication_agent.server import Login, Server
 from galera_swarm.settings.model.backup import Backup
-from galera_swarm.settings.model.database import Database
-from tests.e2e.cloud import build_image
+from tests.e2e.galera_service.balancers import Balancers
+from tests.e2e.galera_service.default_cluster import NUMBERS, default_cluster
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.galera_service.sources import Source, source_server
 from tests.e2e.stack import ROOT
 
 STEP = "replication"
-MEMBERS = (1, 2, 3)
 TABLES = 4
 ROWS_PER_MIB = 1024
 LIMIT_SECONDS = 3600
@@ -63,41 +61,36 @@ found = compare(source, member, [database], lambda _: None, lambda: None, lambda
 assert found.rows and not found.differences, found
 print(re.search(r"VmHWM:\\s*(\\d+)", open("/proc/self/status").read())[1], time.monotonic() - begun)
 """
-#: Beside the first member. The source's password comes on the standard input.
+#: Beside the writer, whose root needs TLS. The source's password comes on the standard input.
 _DUMP = """
 read -r word
 MYSQL_PWD=$word mariadb-dump --host="$1" --user=root --skip-ssl --single-transaction --databases whole |
-    MYSQL_PWD=$(cat /run/secrets/galera_root_password) mariadb --host=127.0.0.1 --user=root --skip-ssl
+    MYSQL_PWD=$(cat /run/secrets/galera_root_password) mariadb --host=127.0.0.1 --user=root \\
+        --ssl --disable-ssl-verify-server-cert
 """
 
 
 def replication(stage: Stage) -> None:
     """Measure copies into a cluster, which then becomes the standby's primary."""
     sysbench.build()
-    build_image(Database().effective_image)
-    with _cluster(1000) as primary:
+    with _cluster(1000) as balancers:
+        primary = balancers.members
         with source_server("mariadb:11.8", primary.prefix, *(f"--{option}" for option in _MEMORY)) as source:
             _copy(stage, source, primary)
-        with sysbench.account(lambda sql: primary.sql(1, sql), primary.address(1), 3306) as access:
+        with sysbench.writer_account(balancers) as access:
             _standby(stage, primary, access)
 
 
-@contextmanager
-def _cluster(number: int) -> Iterator[Members]:
-    """Yield three members whose server id and GTID domain are `number`."""
+def _cluster(number: int) -> AbstractContextManager[Balancers]:
+    """Return a default cluster whose server id and GTID domain are `number`."""
     own = (f"server_id={number}", f"wsrep_gtid_domain_id={number}", f"gtid_domain_id={number + 1}")
     options = "\n".join(("[mysqld]", *_MEMORY, *own))
-    with (
-        tempfile.TemporaryDirectory() as room,
-        closing(Members(Path(room), image=Database().effective_image)) as members,
-    ):
-        (members.scratch / "user.cnf").write_text(options + Backup(enabled=True).server_options(options))
-        members.bootstrap(*MEMBERS)
-        yield members
+    return default_cluster(my_cnf=options + Backup(enabled=True).server_options(options))
 
 
 def _login(members: Members, n: int = 1) -> Login:
-    return Login(hosts=[members.address(n)], user="root", password=members.password)
+    """Return the replication agent's login. The first member is the writer."""
+    return Login(hosts=[members.address(n)], port=EXTRA_PORT, user=AGENT_USER, password=members.password)
 
 
 def _copy(stage: Stage, source: Source, cluster: Members) -> None:
@@ -114,7 +107,7 @@ def _copy(stage: Stage, source: Source, cluster: Members) -> None:
         memory.append(int(output) / 1024)
 
     def compare(database: str) -> None:
-        logins = [asdict(login) for login in (source.login, *(_login(cluster, n) for n in MEMBERS))]
+        logins = [asdict(login) for login in (source.login, *(_login(cluster, n) for n in NUMBERS))]
         given = json.dumps([logins, database])
         output = subprocess.check_output([sys.executable, "-c", _COMPARE], input=given, text=True, cwd=ROOT)
         comparisons.append(tuple(map(float, output.split())))
@@ -125,13 +118,13 @@ def _copy(stage: Stage, source: Source, cluster: Members) -> None:
 
     def work() -> float:
         """Return the CPU time, which is more reliable than the clock on a busy machine."""
-        servers = (source.name, *map(cluster.name, MEMBERS))
+        servers = (source.name, *map(cluster.name, NUMBERS))
         return sum(map(container_seconds, servers)) + sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
     def measured(load: Callable[[str], None], database: str) -> tuple[float, float]:
         before, begun = work(), time.monotonic()
         load(database)
-        for n in MEMBERS:
+        for n in NUMBERS:
             cluster.sql(n, "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT 1")
         spent = time.monotonic() - begun, work() - before
         if load is copy:
@@ -179,11 +172,11 @@ def _fill(source: Source, database: str, mib: int) -> int:
 
 
 def _check_and_drop(cluster: Members, database: str, rows: int) -> None:
-    with _login(cluster, MEMBERS[-1]).connect() as last:
+    with _login(cluster, NUMBERS[-1]).connect() as last:
         found = sum(last.value(f"SELECT COUNT(*) FROM {database}.t{n}") for n in range(TABLES))  # noqa: S608
     assert found == rows, f"{found} of {rows} rows arrived"
     cluster.sql(1, f"DROP DATABASE {database}", seconds=LIMIT_SECONDS)
-    for n in MEMBERS:
+    for n in NUMBERS:
         cluster.sql(n, "FLUSH BINARY LOGS")
         cluster.sql(n, "SET GLOBAL slave_connections_needed_for_purge = 0")
         cluster.sql(n, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 HOUR")
@@ -199,7 +192,11 @@ def _standby(stage: Stage, primary: Members, access: sysbench.Access) -> None:
     _confine(primary, cores[:half])
     sysbench.prepare(access)
     alone = sysbench.write_for(access, ALONE_SECONDS)
-    with _cluster(2000) as standby, _login(primary).connect() as source, _login(standby).connect() as member:
+    with (
+        _cluster(2000) as balancers,
+        _login(primary).connect() as source,
+        _login(standby := balancers.members).connect() as member,
+    ):
         _confine(standby, cores[-half:])
         with ThreadPoolExecutor(1, initializer=os.sched_setaffinity, initargs=(0, cores[-half:])) as pool:
             pool.submit(_follow, primary, standby, member).result()  # the relay's thread inherits the cores
@@ -234,7 +231,7 @@ def _standby(stage: Stage, primary: Members, access: sysbench.Access) -> None:
 
 
 def _confine(cluster: Members, cores: list[int]) -> None:
-    docker("update", f"--cpuset-cpus={','.join(map(str, cores))}", *map(cluster.name, MEMBERS))
+    docker("update", f"--cpuset-cpus={','.join(map(str, cores))}", *map(cluster.name, NUMBERS))
 
 
 def _follow(primary: Members, standby: Members, member: Server) -> None:

@@ -13,11 +13,8 @@ from bench.database.contest import Setup, in_turns, mean_of, our_cluster, with_v
 from bench.database.sysbench import build
 from bench.stage import Stage
 from galera_swarm.settings.model.backup import Backup
-from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.balancers import IMAGE as BALANCER
 from tests.e2e.galera_service.members import Members
 
-IMAGE = "mariadb:11.8"
 TURNS = 4
 _PLAIN = "without the binary log"
 #: Global variables to try. The last two lose transactions in a power cut, and only show the cost of a sync.
@@ -34,11 +31,9 @@ _COUNTERS = ("wsrep_last_committed", "Innodb_data_fsyncs", "Binlog_group_commits
 def binary_log(stage: Stage) -> None:
     """Measure throughput, and for each transaction the CPU time and the syncs of three members."""
     build()
-    build_image(BALANCER)
-    build_image(IMAGE)
     options = Backup(enabled=True).server_options("")
     counts = {name: Counter[str]() for name in (_PLAIN, *_VARIANTS)}
-    with our_cluster(IMAGE) as (unlogged, plain), our_cluster(IMAGE, options) as (members, logged):
+    with our_cluster() as (unlogged, plain), our_cluster(my_cnf=options) as (members, logged):
         setups = {_PLAIN: _counted(plain, unlogged, counts[_PLAIN])}
         for name, variables in _VARIANTS.items():
             setups[name] = _counted(with_variables(logged, members, **variables), members, counts[name])

@@ -28,10 +28,11 @@ from bench.database.sysbench import (
     build,
     make_tables,
     running,
+    writer_account,
     writing_transactions,
 )
 from bench.stage import Stage
-from tests.e2e.cloud import build_image
+from galera_swarm.settings.model.database import Database
 from tests.e2e.galera_service.balancers import IMAGE as BALANCER
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.default_cluster import DEFAULTS, NUMBERS, default_cluster
@@ -47,8 +48,6 @@ TURNS = 7
 PAIRED_TURNS, SLICES = 14, 16
 #: Attempts at one turn.
 ATTEMPTS = 3
-#: MariaDB's own default, which the stock cluster has.
-BUFFER_POOL = "[mysqld]\ninnodb_buffer_pool_size=128M\n"
 UNIT = "a second"
 #: The names of the setups in the results.
 OURS, THEIRS = "through the writer's port", "as shipped upstream, through a load balancer"
@@ -83,10 +82,8 @@ def contest(stage: Stage) -> None:
     durability.
     """
     build()
-    build_image(BALANCER)
     for image in IMAGES:
-        build_image(image)
-        with our_cluster(image) as (members, ours):
+        with our_cluster(Database.model_validate({"image": image})) as (members, ours):
             beside = helper_cpu_percent(ours.members)
             stage.note(
                 "sql",
@@ -247,14 +244,11 @@ def with_variables(setup: Setup, members: Members, **variables: int) -> Setup:
 
 @contextmanager
 def our_cluster(
-    image: str, options: str = "", settings: Sequence[str] = ()
+    database: Database = DEFAULTS, *, my_cnf: str = "", settings: Sequence[str] = ()
 ) -> Iterator[tuple[Members, Setup]]:
-    """Yield three members with the tables, and access through their load balancer.
-
-    options: added to my.cnf.
-    """
+    """Yield the members of a `default_cluster` with the tables, and access through their load balancer."""
     with (
-        default_cluster(image, settings=[*DEFAULTS, *settings], my_cnf=BUFFER_POOL + options) as balancers,
+        default_cluster(database, settings=settings, my_cnf=my_cnf) as balancers,
         with_tables(balancers) as setup,
     ):
         yield balancers.members, setup
@@ -263,10 +257,9 @@ def our_cluster(
 @contextmanager
 def with_tables(balancers: Balancers) -> Iterator[Setup]:
     """Yield access to new tables through the writer port."""
-    members, (front,) = balancers.members, balancers.endpoints
-    with account(lambda sql: members.sql(1, sql), front.host, front.port) as access:
+    with writer_account(balancers) as access:
         make_tables(access)
-        names = [members.name(n) for n in NUMBERS]
+        names = [balancers.members.name(n) for n in NUMBERS]
         yield Setup(access, names, beside=[*names, balancers.name(1)])
 
 

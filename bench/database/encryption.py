@@ -1,9 +1,8 @@
 """The cost of TLS: the same workloads through load balancers, alternately in plain text and encrypted."""
 
 import statistics
-import tempfile
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -13,25 +12,21 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import dsa
 from cryptography.x509.oid import NameOID
 
-from bench.database.contest import BUFFER_POOL, TURNS, UNIT
+from bench.database.contest import TURNS, UNIT
 from bench.database.sysbench import (
     Access,
-    account,
     build,
     connections,
     prepare,
     reading_transactions,
+    writer_account,
     writing_transactions,
 )
 from bench.stage import Stage
 from galera_swarm.settings.model.load_balancer import LoadBalancer
-from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.balancers import IMAGE as BALANCER
-from tests.e2e.galera_service.balancers import Balancers
-from tests.e2e.galera_service.default_cluster import use_tls
+from tests.e2e.galera_service.default_cluster import authority_of, default_cluster
 from tests.e2e.galera_service.members import Members
 
-IMAGE = "mariadb:11.8"
 #: The target, in percent. A larger loss needs investigating.
 MOST_LOST = 15.0
 #: Each workload, and the load balancers' port that it uses.
@@ -46,8 +41,6 @@ CLEAR, BETWEEN, EVERYWHERE = "in clear text", "with TLS between members", "with 
 def encryption(stage: Stage) -> None:
     """Measure each workload in each setup, and the loss through TLS, as the median of the turns."""
     build()
-    for image in (IMAGE, BALANCER):
-        build_image(image)
     with _cluster(encrypted=False) as clear, _cluster(encrypted=True) as encrypted:
         setups = {CLEAR: clear, BETWEEN: replace(encrypted, certificates=None), EVERYWHERE: encrypted}
         for what, (measure, port) in WORK.items():
@@ -63,32 +56,18 @@ def encryption(stage: Stage) -> None:
 @contextmanager
 def _cluster(*, encrypted: bool) -> Iterator[Access]:
     """Yield three members with a load balancer and the tables. With TLS, the client uses it too."""
-    with tempfile.TemporaryDirectory() as room, ExitStack() as stack:
-        place = Path(room)
-        members = Members(place, image=IMAGE)
-        stack.callback(members.close)
-        (place / "user.cnf").write_text(BUFFER_POOL)
-        certificates = _with_tls(members, place) if encrypted else None
-        members.bootstrap(1, 2, 3)
-        balancers = Balancers(members, place)
-        stack.callback(balancers.close)
-        balancers.start(1)
-        balancers.agreed()
-        (front,) = balancers.endpoints
-        made = stack.enter_context(account(lambda sql: members.sql(1, sql), front.host, front.port))
-        prepare(made)
-        yield replace(made, certificates=certificates)
+    with default_cluster(has_tls=encrypted) as balancers, writer_account(balancers) as access:
+        prepare(access)
+        yield replace(access, certificates=_client_files(balancers.members) if encrypted else None)
 
 
-def _with_tls(members: Members, place: Path) -> Path:
-    """Gives the members certificates and enables TLS. Returns the directory with the client's files."""
-    authority = use_tls(members)
-    (clients := place / "clients").mkdir()
-    authority.directory = clients
-    authority.put("client-cert.pem", unshown := _unused_client_certificate())
-    authority.put("client-key.pem", unshown)
-    authority.put("cacert.pem", authority.certificate)
-    return clients
+def _client_files(members: Members) -> Path:
+    """Return a new directory with the files of a TLS client."""
+    (directory := members.scratch / "clients").mkdir()
+    (directory / "client-cert.pem").write_text(unsent := _unused_client_certificate())
+    (directory / "client-key.pem").write_text(unsent)
+    (directory / "cacert.pem").write_text(authority_of(members))
+    return directory
 
 
 def _unused_client_certificate() -> str:

@@ -9,9 +9,7 @@ from dataclasses import dataclass
 from bench.database.stock import StockCluster
 from bench.promised_times import check_rto
 from bench.stage import Stage
-from components.galera.timeouts import galera_environment
 from galera_swarm.settings.model.database import Database
-from galera_swarm.settings.writers import WRITERS_VARIABLE
 from tests.e2e.galera_service.balancers import IMAGE as BALANCER
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.default_cluster import IMAGE, NUMBERS, default_cluster
@@ -44,10 +42,18 @@ class Site:
 
     def pause_of(self, failure: Callable[[Site, int], None]) -> float:
         """Return the longest write pause from a failure until the cluster is whole again."""
+        failure(self, self.begin_measuring())
+        return self.longest_pause()
+
+    def begin_measuring(self) -> int:
+        """Forget the pauses so far, once the cluster is whole. Returns the number of its writer."""
         writer = self.writer()
         self.ledger.await_writes()
         self.ledger.longest_pause_seconds = 0.0
-        failure(self, writer)
+        return writer
+
+    def longest_pause(self) -> float:
+        """Return the longest write pause since `begin_measuring`, once the cluster is whole again."""
         self.writer()
         self.ledger.await_writes()
         return self.ledger.longest_pause_seconds
@@ -57,11 +63,10 @@ class Site:
 
 
 @contextmanager
-def _site(detection: str | None = None) -> Iterator[Site]:
+def default_site(detection: str | None = None) -> Iterator[Site]:
+    """Yield a default cluster with its client. detection: another `database.failureDetection`."""
     database = Database.model_validate({"failureDetection": detection} if detection else {})
-    environment = galera_environment(database, wan=False) | {WRITERS_VARIABLE: "one"}
-    settings = [f"{name}={value}" for name, value in environment.items()]
-    with default_cluster(settings=settings) as balancers, writing_site(balancers) as site:
+    with default_cluster(database) as balancers, writing_site(balancers) as site:
         yield site
 
 
@@ -142,7 +147,7 @@ FAILURES: dict[str, tuple[str | None, Callable[[Site, int], None]]] = {
 def recovery_times(stage: Stage) -> None:
     """Compare each RTO of the guarantees page with the longest write pause of its failure."""
     for detection in dict.fromkeys(detection for detection, _ in FAILURES.values()):
-        with _site(detection) as site:
+        with default_site(detection) as site:
             for words, (needed, failure) in FAILURES.items():
                 if needed == detection:
                     check_rto(stage, "rto", words, max(site.pause_of(failure) for _ in range(TURNS)))
@@ -151,7 +156,7 @@ def recovery_times(stage: Stage) -> None:
 def kills(stage: Stage) -> None:
     """Kill the writer's server, in turns with that of a stock cluster behind a plain HAProxy."""
     ours, theirs = [], []
-    with _site() as site, _stock_site() as (stock, stock_ledger):
+    with default_site() as site, _stock_site() as (stock, stock_ledger):
         for turn in range(KILLS):
             ours.append(site.pause_of(kill_process))
             if turn % KILLS_PER_STOCK_KILL == 0:

@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 
 from bench.database.beside import helper_pids, send
-from bench.database.contest import BUFFER_POOL, Setup, in_sliced_turns, mean_of, ratio_error, with_tables
+from bench.database.contest import Setup, in_sliced_turns, mean_of, ratio_error, with_tables
 from bench.database.failover import kill_process, writing_site
 from bench.database.slices import Side, in_slices
 from bench.database.sysbench import build, running
@@ -30,7 +30,7 @@ def beside_release(stage: Stage) -> None:
     build()
     with ExitStack() as stack:
         clusters = {
-            name: stack.enter_context(default_cluster(my_cnf=BUFFER_POOL, is_release=name == RELEASED))
+            name: stack.enter_context(default_cluster(is_release=name == RELEASED))
             for name in (OURS, RELEASED)
         }
         setups = {name: stack.enter_context(with_tables(cluster)) for name, cluster in clusters.items()}

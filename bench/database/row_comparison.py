@@ -1,21 +1,16 @@
 """Measures what the scheduled comparison of rows costs writing clients, while it always has work."""
 
 import statistics
-import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
 from itertools import pairwise
-from pathlib import Path
 
-from bench.database.contest import BUFFER_POOL
-from bench.database.sysbench import account, build, make_tables, write_for
+from bench.database.contest import our_cluster
+from bench.database.sysbench import build, write_for
 from bench.stage import Stage
-from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.checks import checked
 from tests.e2e.galera_service.members import Members
 
-IMAGE = "mariadb:11.8"
 #: More than the agent reads in the time of the measurement.
 _ROWS, _BATCH = 3_000_000, 100_000
 _SECONDS, _SAMPLE_SECONDS = 200, 0.25
@@ -31,27 +26,17 @@ def row_comparison(stage: Stage) -> None:
     Separate runs vary too much.
     """
     build()
-    build_image(IMAGE)
-    with tempfile.TemporaryDirectory() as room, ExitStack() as stack:
-        members = Members(Path(room), image=IMAGE)
-        stack.callback(members.close)
-        (Path(room) / "user.cnf").write_text(BUFFER_POOL)
-        members.bootstrap(1, 2, 3)
-        access = stack.enter_context(
-            account(lambda statement: members.sql(1, statement), members.address(1), 3306)
-        )
-        make_tables(access)
+    with our_cluster() as (members, setup):
         members.sql(1, "CREATE DATABASE big")
         members.sql(1, "CREATE TABLE big.t (id INT PRIMARY KEY, text CHAR(32))")
         for first in range(1, _ROWS, _BATCH):
             numbers = f"big.seq_{first}_to_{first + _BATCH - 1}"
             members.sql(1, f"INSERT INTO big.t SELECT seq, MD5(seq) FROM {numbers}")  # noqa: S608
-        checks = stack.enter_context(checked(members, is_hasty=False))
-        with ThreadPoolExecutor() as pool:
-            clients = pool.submit(write_for, access, _SECONDS + 10)
+        with checked(members, is_hasty=False) as checks, ThreadPoolExecutor() as pool:
+            clients = pool.submit(write_for, setup.access, _SECONDS + 10)
             rates = _rates(members)
             clients.result()
-        note = "the pass ended early" if checks.report().rows.time else ""
+            note = "the pass ended early" if checks.report().rows.time else ""
     resting = [rate for rate, is_working in rates if not is_working]
     lost = 100 * (1 - statistics.mean(rate for rate, _ in rates) / statistics.mean(resting))
     stage.note("rows", "share of the time that it works", 100 * (1 - len(resting) / len(rates)), unit="%")

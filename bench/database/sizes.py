@@ -13,11 +13,8 @@ from bench.database.sysbench import ACCOUNT, build, make_tables
 from bench.stage import Stage
 from galera_swarm.settings import sizing
 from galera_swarm.settings.model import StackConfig
-from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.balancers import IMAGE as BALANCER
 from tests.e2e.galera_service.members import Members
 
-IMAGE = "mariadb:11.8"
 #: Both sides get this buffer pool instead of the derived one, so that five times as much loads quickly.
 POOL_MB = 32
 _TABLES, _ROW_BYTES = 4, 240
@@ -29,11 +26,9 @@ def sizes(stage: Stage) -> None:
     disk.
     """
     build()
-    build_image(BALANCER)
-    build_image(IMAGE)
     settings = [f"{name}={value}" for name, value in sizing.environment(StackConfig()).items()]
     pool = f"innodb_buffer_pool_size={POOL_MB}M\n"
-    with our_cluster(IMAGE, pool) as fixed, our_cluster(IMAGE, pool, settings) as derived:
+    with our_cluster(my_cnf=pool) as fixed, our_cluster(my_cnf=pool, settings=settings) as derived:
         _compare(stage, "data within the buffer pool", {"fixed": fixed[1], "derived": derived[1]})
         large = {"fixed": _enlarged(*fixed), "derived": _enlarged(*derived)}
         _compare(stage, "data five times the buffer pool", large)

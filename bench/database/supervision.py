@@ -22,7 +22,7 @@ def supervision(stage: Stage) -> None:
     """Both clusters idle at the same time, each with its load balancer's checks."""
     with ExitStack() as stack:
         clusters = [
-            stack.enter_context(default_cluster(is_release=is_release, has_tls=True)).members
+            stack.enter_context(default_cluster(is_release=is_release)).members
             for is_release in (False, True)
         ]
         for members in clusters:

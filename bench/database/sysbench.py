@@ -6,7 +6,7 @@ import secrets
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,6 +16,7 @@ from galera_swarm.sandbox.nodes.errors import HostError
 from galera_swarm.sandbox.nodes.image_sources import BOOKWORM, Release
 from galera_swarm.sandbox.nodes.layout import checkout_layout
 from galera_swarm.sandbox.nodes.progress import Progress
+from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import docker
 
 IMAGE = "galera-swarm-sysbench"
@@ -86,6 +87,12 @@ def account(run_sql: Callable[[str], object], host: str, port: int) -> Iterator[
     finally:
         run_sql(f"DROP USER IF EXISTS {ACCOUNT}@'%'")
         run_sql(f"DROP DATABASE {ACCOUNT}")
+
+
+def writer_account(balancers: Balancers) -> AbstractContextManager[Access]:
+    """Return an `account` on the writer port of a cluster's only load balancer."""
+    (front,) = balancers.endpoints
+    return account(lambda statement: balancers.members.sql(1, statement), front.host, front.port)
 
 
 def make_tables(access: Access) -> None:

@@ -1,26 +1,33 @@
-"""Three members and a load balancer as plain containers, with today's defaults or with a release's."""
+"""Members and a load balancer as plain containers, with the defaults of a new stack or of a release.
+
+Today's are one writer, tolerant failure detection and TLS. As in the sandbox, there is no binary log.
+"""
 
 import json
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, closing, contextmanager
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager
 from pathlib import Path
 
+from components.galera.timeouts import galera_environment
 from galera_swarm.settings.model.database import Database
 from galera_swarm.settings.model.load_balancer import LoadBalancer
 from galera_swarm.settings.writers import WRITERS_VARIABLE
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.balancers import PASSWORD, Balancers
-from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members
+from tests.e2e.galera_service.members import Members
 from tests.e2e.releases import checkout_of
 from tests.member_scripts import program_dir
 
-IMAGE = Database().effective_image
+DEFAULTS = Database()
+IMAGE = DEFAULTS.effective_image
 NUMBERS = (1, 2, 3)
-DEFAULTS = (*DEFAULT_TIMEOUTS, f"{WRITERS_VARIABLE}=one")
+_TLS = ("GALERA_TLS_CLIENTS=optional", "GALERA_TLS_MEMBERS=required")
+#: As in the dev stack, and MariaDB's own default.
+_BUFFER_POOL = "[mysqld]\ninnodb_buffer_pool_size=128M\n"
 #: 0.7.0, the last release in which every member accepts writes by default.
 RELEASE = "10775433"
 #: Runs in the release's checkout, and prints the members' settings and the load balancer's files.
@@ -48,49 +55,79 @@ print(json.dumps([galera_environment(database, wan=False), files]))
 
 @contextmanager
 def default_cluster(
-    image: str = IMAGE,
+    database: Database = DEFAULTS,
     *,
-    settings: Sequence[str] = DEFAULTS,
+    settings: Sequence[str] = (),
     my_cnf: str = "",
+    has_tls: bool = True,
     is_release: bool = False,
-    has_tls: bool = False,
+    room: Path | None = None,
 ) -> Iterator[Balancers]:
-    """Yield the load balancer once it has a writer.
+    """Yield the load balancer of three `default_members`, once it has a writer.
 
     is_release: the members' scripts and settings, and the load balancer's files, are those of RELEASE.
     """
-    build_image(image)
-    with ExitStack() as stack:
-        scratch = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        members = stack.enter_context(closing(Members(scratch, image, settings=settings)))
-        balancers = Balancers(members, scratch, reader_balance=LoadBalancer().reader_balance)
-        stack.callback(balancers.close)
-        if is_release:
-            _use_release(balancers, checkout_of(RELEASE, scratch / "release"))
-        if has_tls:
-            use_tls(members)
-        (scratch / "user.cnf").write_text(my_cnf)
+    with default_members(database, settings=settings, my_cnf=my_cnf, has_tls=has_tls, room=room) as members:
+        files = _use_release(members) if is_release else {}
         members.bootstrap(*NUMBERS)
+        with balanced(members, files) as balancers:
+            yield balancers
+
+
+@contextmanager
+def default_members(
+    database: Database = DEFAULTS,
+    *,
+    settings: Sequence[str] = (),
+    my_cnf: str = "",
+    has_tls: bool = True,
+    room: Path | None = None,
+) -> Iterator[Members]:
+    """Yield members of which none runs yet.
+
+    database: chooses the image, the failure detection and the query statistics.
+    settings: further variables. my_cnf: further server options. room: holds the temporary directory.
+    """
+    environment = database.environment() | galera_environment(database, wan=False) | {WRITERS_VARIABLE: "one"}
+    build_image(image := database.effective_image)
+    with tempfile.TemporaryDirectory(dir=room) as scratch, closing(Members(Path(scratch), image)) as members:
+        members.settings = [*map("=".join, environment.items()), *settings]
+        (members.scratch / "user.cnf").write_text(_BUFFER_POOL + my_cnf)
+        if has_tls:
+            _use_tls(members)
+        yield members
+
+
+@contextmanager
+def balanced(members: Members, files: Mapping[str, str] | None = None) -> Iterator[Balancers]:
+    """Yield a load balancer once the first member is its writer. files: a release's, in place of today's."""
+    balance = LoadBalancer().reader_balance
+    with closing(Balancers(members, members.scratch, reader_balance=balance, files=files or {})) as balancers:
         balancers.start(1)
         balancers.await_first_writer()
         yield balancers
 
 
-def use_tls(members: Members) -> Authority:
-    """Give the members certificates and a new stack's TLS settings, from their next start."""
+def authority_of(members: Members) -> str:
+    """Return the CA certificate that verifies these members."""
+    return (members.scratch / "tls" / "members-authority.pem").read_text()
+
+
+def _use_tls(members: Members) -> None:
     (directory := members.scratch / "tls").mkdir()
     authority = Authority(directory)
     authority.lay("clients.pem")
     authority.lay("members.pem")
     authority.put("members-authority.pem", authority.certificate)
-    members.mounts = [*members.mounts, f"{directory}:/etc/galera-swarm/tls:ro"]
-    members.settings = [*members.settings, "GALERA_TLS_CLIENTS=optional", "GALERA_TLS_MEMBERS=required"]
-    return authority
+    members.mounts = [f"{directory}:/etc/galera-swarm/tls:ro"]
+    members.settings = [*members.settings, *_TLS]
 
 
-def _use_release(balancers: Balancers, checkout: Path) -> None:
-    members = balancers.members
+def _use_release(members: Members) -> dict[str, str]:
+    """Give the members the release's scripts and settings, and return its load balancer's files."""
+    checkout = checkout_of(RELEASE, members.scratch / "release")
     command = [sys.executable, "-c", _DESCRIBE_RELEASE, f"{members.prefix}-peers", PASSWORD]
-    environment, balancers.files = json.loads(subprocess.check_output(command, cwd=checkout))
-    members.settings = [f"{name}={value}" for name, value in environment.items()]
+    environment, files = json.loads(subprocess.check_output(command, cwd=checkout))
+    members.settings = [*map("=".join, environment.items()), *filter(_TLS.__contains__, members.settings)]
     members.scripts = dict.fromkeys(NUMBERS, program_dir(checkout / "services" / "galera"))
+    return dict(files)

@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 @pytest.fixture(scope="module")
 def cluster(request: pytest.FixtureRequest) -> Iterator[Balancers]:
-    with default_cluster(is_release=request.param == "0.7.0") as made:
+    with default_cluster(is_release=request.param == "0.7.0", has_tls=False) as made:
         yield made
 
 

@@ -35,7 +35,7 @@ def test_each_figure_compares_today_with_the_release(
 
     for name, fake in {
         "build": lambda: None,
-        "default_cluster": lambda my_cnf, is_release: nullcontext(
+        "default_cluster": lambda is_release: nullcontext(
             SimpleNamespace(members="old" if is_release else "new")
         ),
         "with_tables": lambda cluster: nullcontext(Setup(Access(cluster.members, 6446, "a-word"), [])),
