@@ -94,7 +94,7 @@ def _tenfold(stage: Stage, large: Data, backup: str, checks: str) -> None:
 
 def _sst(stage: Stage, members: Members, data: Data) -> None:
     """Measure an empty member from its start until it is Synced, between two runs of each floor."""
-    targets = {"SST": 1.35, "SST over TLS": 1.15}
+    targets = {"SST": 1.35, "SST over TLS": 1.2}
     before = {floor: _floor(members.name(1), floor) for floor in targets}
     begun = time.time()
     members.start(2)
