@@ -1,7 +1,7 @@
-"""Measures busy servers and the load balancers' restart, on a stack that is taken over from 0.5.0.
+"""Measures busy servers and the load balancers' restart, on the dev stack.
 
-A server is busy while a neighbouring container uses all its cores. RELEASE is the commit of 0.5.0, which
-deploys the stack first. `witnessed` runs a writing client. `Stage` collects the results of `make bench`:
+A server is busy while a neighbouring container uses all its cores. RELEASE is the commit of 0.5.0, whose
+stack is measured first. `witnessed` runs a writing client. `Stage` collects the results of `make bench`:
 `note` records one, with its upper limit as `target`.
 """
 
@@ -25,8 +25,8 @@ from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.cluster import Cluster
 from tests.e2e.full_stack import images_of
 from tests.e2e.ledger import Endpoint, Ledger, connect
-from tests.e2e.releases import checkout_of, update_to_oldest
-from tests.e2e.stack import dev_config
+from tests.e2e.releases import checkout_of
+from tests.e2e.stack import ROOT, dev_config
 from tests.e2e.witness import witnessed
 
 RELEASE = "d777852c"
@@ -37,26 +37,28 @@ LOOPS = 'for _ in $(seq $(nproc)); do timeout 600 sh -c "while :; do :; done" & 
 
 
 def busy(bare: Stage) -> None:
-    """Deploy with 0.5.0, measure, update to this checkout, and measure again. `bare` gets the results."""
-    with sandbox_up(), tempfile.TemporaryDirectory() as place, stages.stage() as stage:
-        bring_images(
-            *images_of(dev_config() | {name: {"enabled": True} for name in ("loadBalancer", "backup")})
-        )
-        stage.figures, stage.failures, stack = bare.figures, bare.failures, stage.stack
-        today, stack.program = stack.program, checkout_of(RELEASE, Path(place, RELEASE))
-        stack.up()
-        with _neighbours(stage.cluster):
-            before = _kills(stage.cluster, "0.5.0, busy", KILLS)
-        stage.note("busy", "killed member back, busy servers, 0.5.0", before)
-        update_to_oldest(stack, Path(place))
-        stack.program = today
-        stack.up()
-        del stage.cluster  # the members have moved to ports of their own
-        with stage.attempt():
-            _killed_member(stage, before)
-        for part in (_balancer_restarts, _rolling_restart, _restarts_with_backup_services):
+    """Measure a stack of 0.5.0, and then a new one, since an update keeps some of the former defaults."""
+    with sandbox_up():
+        bring_images(*images_of(dev_config() | {"backup": {"enabled": True}}))
+        before = _kills_of_release()
+        bare.note("busy", "killed member back, busy servers, 0.5.0", before)
+        with stages.stage() as stage:
+            stage.figures, stage.failures = bare.figures, bare.failures
+            stage.stack.up()
             with stage.attempt():
-                part(stage)
+                _killed_member(stage, before)
+            for part in (_balancer_restarts, _rolling_restart, _restarts_with_backup_services):
+                with stage.attempt():
+                    part(stage)
+
+
+def _kills_of_release() -> float:
+    with tempfile.TemporaryDirectory() as place, stages.stage() as stage:
+        stage.stack.program = checkout_of(RELEASE, Path(place, RELEASE))
+        stage.stack.up()
+        stage.stack.program = ROOT  # which destroys it
+        with _neighbours(stage.cluster):
+            return _kills(stage.cluster, "0.5.0, busy", KILLS)
 
 
 @contextmanager
@@ -72,7 +74,7 @@ def _neighbours(cluster: Cluster) -> Iterator[None]:
 
 
 def _kills(cluster: Cluster, title: str, count: int) -> float:
-    """Return the median time until a killed member is Synced, while a client writes to another member."""
+    """Return the median time until a killed member is Synced, while a client writes."""
     victim, times = cluster.members[-1], []
     with witnessed(cluster) as witness:
         for _ in range(count):
