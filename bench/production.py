@@ -34,6 +34,7 @@ def example() -> dict[str, Any]:
     config = stack_file.read(ON_SOFTLAYER) | {key: dev_config()[key] for key in ("cloud", "host", "network")}
     config["servers"] |= {"protect": False, "spread": False, "domain": dev_config()["servers"]["domain"]}
     del config["monitoring"]
+    config["loadBalancer"] = {"enabled": True}  # today's default, but not that of the releases
     del config["database"]["slowLog"], config["database"]["users"][0]["requireTls"]  # as always measured
     return config
 
