@@ -7,7 +7,8 @@
 import re
 import subprocess
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from typing import Any
 
 from pymysql import MySQLError
@@ -15,10 +16,11 @@ from pymysql import MySQLError
 from bench.production import ROW_COLUMNS, UNREPLICATED, Data
 from bench.stage import Stage
 from bench.timeline import show, timed_log_lines
+from components.cluster_checks import NAME as CHECKS
 from galera_swarm.services.backup.backup_agent.notebook import TABLE
 from providers.containers import require_container
 from tests.e2e.balancer_clients import balancer_ports, behind
-from tests.e2e.cluster import VOLUME, Cluster
+from tests.e2e.cluster import VOLUME, Cluster, Member
 from tests.e2e.galera_service.random_sql import rows
 from tests.e2e.ledger import connect
 from tests.e2e.stack import await_condition
@@ -56,20 +58,34 @@ class Deployed:
 
     def load(self, data: Data) -> None:
         """Imports the tablespaces on each member, which bypasses Galera and the binary log."""
-        for member in self._cluster.members:
-            with connect(member.endpoint, self._cluster.password, seconds=_PATIENCE_SECONDS) as session:
-                rows(session, UNREPLICATED)
-                rows(session, "CREATE DATABASE bench")
-                for file in data.directory().glob("bench/*.ibd"):
-                    rows(session, f"CREATE TABLE bench.{file.stem} {ROW_COLUMNS}")
-                    rows(session, f"ALTER TABLE bench.{file.stem} DISCARD TABLESPACE")
-                    copy = f"cd {VOLUME}/bench && cat >{file.name} && chown --reference=. {file.name}"
-                    with file.open("rb") as content:
-                        words = ["docker", "exec", "-i", member.container, "sh", "-c", copy]
-                        subprocess.run(words, stdin=content, check=True)
-                    rows(session, f"ALTER TABLE bench.{file.stem} IMPORT TABLESPACE")
-                # Until a checkpoint, mariadb-backup takes the tables for dropped.
-                rows(session, "SET GLOBAL innodb_log_checkpoint_now = ON")
+        with self._unchecked():
+            for member in self._cluster.members:
+                self._import(member, data)
+
+    @contextmanager
+    def _unchecked(self) -> Iterator[None]:
+        """Stops `cluster-checks`, which would give the writer's new tables to the others by an SST."""
+        manager = self._cluster.members[0]
+        self._cluster.on(manager, f"docker service scale {CHECKS}=0")
+        try:
+            yield
+        finally:
+            self._cluster.on(manager, f"docker service scale {CHECKS}=1")
+
+    def _import(self, member: Member, data: Data) -> None:
+        with connect(member.endpoint, self._cluster.password, seconds=_PATIENCE_SECONDS) as session:
+            rows(session, UNREPLICATED)
+            rows(session, "CREATE DATABASE bench")
+            for file in data.directory().glob("bench/*.ibd"):
+                rows(session, f"CREATE TABLE bench.{file.stem} {ROW_COLUMNS}")
+                rows(session, f"ALTER TABLE bench.{file.stem} DISCARD TABLESPACE")
+                copy = f"cd {VOLUME}/bench && cat >{file.name} && chown --reference=. {file.name}"
+                with file.open("rb") as content:
+                    words = ["docker", "exec", "-i", member.container, "sh", "-c", copy]
+                    subprocess.run(words, stdin=content, check=True)
+                rows(session, f"ALTER TABLE bench.{file.stem} IMPORT TABLESPACE")
+            # Until a checkpoint, mariadb-backup takes the tables for dropped.
+            rows(session, "SET GLOBAL innodb_log_checkpoint_now = ON")
 
     def crashes(self, stage: Stage) -> dict[str, float]:
         """Kills the writer, and then all. Returns the seconds until all were Synced."""
