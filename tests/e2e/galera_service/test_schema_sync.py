@@ -48,7 +48,7 @@ def test_a_database_keeps_its_character_set(members: Members, cut_power: Callabl
     assert "latin2" in str(members.sql(1, "SHOW CREATE DATABASE synced"))
     assert "interrupted" not in members.evidence(1)
 
-    members.inside(1, "ln -sf /bin/false $(command -v sync)")  # the power fails before the sync
+    members.signal_supervisor(1, "STOP")  # the power fails before the sync
     members.sql(1, "CREATE DATABASE unsynced CHARACTER SET latin2")
     members.sql(2, "SET STATEMENT wsrep_sync_wait=1 FOR SELECT 1")
     cut_power()
