@@ -85,6 +85,19 @@ class Cluster:
         """Return the rows of one statement on one member."""
         return ask(member.endpoint, self.password, sql)
 
+    def writer_first(self) -> list[Member]:
+        """Wait until a member takes the writes, and return it, followed by the others in their order."""
+        found: dict[Member, int] = {}
+
+        def has_writer() -> bool:
+            found.update(
+                {member: self.ask(member, "SELECT @@read_only + 0")[0][0] for member in self.members}
+            )
+            return sum(found.values()) == len(found) - 1
+
+        await_condition("one writer", has_writer, PATIENCE_SECONDS)
+        return sorted(found, key=found.__getitem__)
+
     def containers(self) -> dict[str, str]:
         """Return the container of each member, and since when it runs."""
         command = "docker inspect --format '{{.Id}} {{.State.StartedAt}}' $(docker ps -q --filter %s)"

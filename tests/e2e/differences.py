@@ -10,7 +10,7 @@ def is_found_and_repaired(stack: Stack, cluster: Cluster) -> None:
     it.
     """
     # What only the writer has would be repaired without an operator.
-    first, _, last = sorted(cluster.members, key=lambda member: cluster.ask(member, "SELECT @@read_only + 0"))
+    first, _, last = cluster.writer_first()
     cluster.ask(last, "CREATE DATABASE IF NOT EXISTS differs")
     cluster.ask(last, "SET STATEMENT wsrep_on = OFF FOR CREATE TABLE differs.alone (id INT PRIMARY KEY)")
     with witnessed(cluster):
@@ -38,7 +38,7 @@ def a_lost_vote_is_reported_until_acknowledged(stack: Stack, cluster: Cluster) -
 
     This also deletes every member's old data.
     """
-    last = sorted(cluster.members, key=lambda member: cluster.ask(member, "SELECT @@read_only + 0"))[-1]
+    last = cluster.writer_first()[-1]
     cluster.ask(last, "CREATE DATABASE IF NOT EXISTS differs")
     cluster.ask(last, "SET STATEMENT wsrep_on = OFF FOR CREATE TABLE differs.lost (id INT PRIMARY KEY)")
     cluster.ask(last, "INSERT INTO differs.lost VALUES (7)")

@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.faults, pytest.mark.timeout(2700)]
 
 def test_one_member_killed(cluster: Cluster, measured: list[Figure]) -> None:
     with witnessed(cluster) as witness:
-        took = cluster.crash(cluster.members[0])
+        took = cluster.crash(cluster.writer_first()[0])
     step = "one member kill -9"
     measured += [
         Figure(step=step, what="no write acknowledged", value=witness.longest_pause_seconds, target=10.0),
@@ -105,10 +105,9 @@ def test_a_side_of_an_sst_killed(
 
 
 def test_a_server_powered_off_and_on(cluster: Cluster, measured: list[Figure]) -> None:
-    """The first server: it carries a manager, and the member that the client writes to."""
-    victim, manager = cluster.members[0], cluster.members[1]
-    endpoints = [member.endpoint for member in cluster.members]
-    with witnessed(cluster, endpoints) as witness:
+    """It carries a manager, the writer, and the load balancer that the client uses."""
+    victim, manager, _ = members = cluster.writer_first()
+    with witnessed(cluster, [member.endpoint for member in members]) as witness:
         _sandbox("fault", "node", victim.hostname, "crash")
         witness.await_writes()
         assert cluster.status(manager)["wsrep_cluster_size"] == "2"
@@ -128,7 +127,7 @@ def test_a_server_powered_off_and_on(cluster: Cluster, measured: list[Figure]) -
 @pytest.mark.parametrize("is_behind", [True, False])
 def test_all_servers_lose_power_during_an_alter(cluster: Cluster, is_behind: bool) -> None:
     """The soak covers only mode `ordered`."""
-    first, second, third = cluster.members
+    first, second, third = cluster.writer_first()
     cluster.ask(first, "CREATE OR REPLACE DATABASE d")
     cluster.ask(first, "CREATE TABLE d.t (id INT PRIMARY KEY) SELECT seq id FROM d.seq_1_to_1000")
     alter = "ALTER TABLE d.t ADD c TEXT AS (SHA2(REPEAT(id, 3000000), 512)) STORED"

@@ -20,12 +20,12 @@ pytestmark = [pytest.mark.faults, pytest.mark.timeout(2700)]
 
 @pytest.mark.parametrize("seconds", [8, 30])
 def test_one_server_apart_from_two(cluster: Cluster, measured: list[Figure], seconds: int) -> None:
-    """The isolated member refuses writes, the other two continue, and all recover once reconnected.
+    """The isolated writer refuses writes, the other two continue, and all recover once reconnected.
 
     The longer partition exceeds the swarm's node timeout, so the swarm reschedules the task.
     """
-    lonely, *others = cluster.members
-    with witnessed(cluster) as witness:
+    lonely, *others = members = cluster.writer_first()
+    with witnessed(cluster, [member.endpoint for member in members]) as witness:
         with apart(cluster, lonely):
             begun = time.monotonic()
             await_condition(

@@ -111,20 +111,18 @@ def test_a_null_uuid_with_safe_to_bootstrap_beside_two_with_data(
 
 def test_a_full_disk(cluster: Cluster, measured: list[Figure]) -> None:
     """The other two go on; with room again the member comes back by itself."""
-    victim = cluster.members[2]
+    writer, reader, victim = cluster.writer_first()
     filler = f"{VOLUME}/../filler"
     cluster.ask(victim, "CREATE OR REPLACE DATABASE growing")
     cluster.ask(victim, "CREATE TABLE growing.t (n INT PRIMARY KEY, b BLOB)")
-    with witnessed(cluster, [member.endpoint for member in cluster.members[:2]]) as witness:
+    with witnessed(cluster, [writer.endpoint, reader.endpoint]) as witness:
         cluster.on(
             victim,
             f"fallocate -l $(($(df -k --output=avail {VOLUME} | tail -n 1) * 97 / 100))K {filler};"
             f" for size in 64K 4K; do dd if=/dev/urandom of={filler}.$size bs=$size 2>/dev/null; done; true",
         )
         # The witness's small rows fit into files that are already allocated.
-        cluster.ask(
-            cluster.members[0], "INSERT INTO growing.t SELECT seq, SPACE(8000) FROM growing.seq_1_to_1000"
-        )
+        cluster.ask(writer, "INSERT INTO growing.t SELECT seq, SPACE(8000) FROM growing.seq_1_to_1000")
         await_condition("the member leaves", lambda: not cluster.status(victim), timeout=60)
         full = time.monotonic()
         while time.monotonic() - full < REFUSAL_SECONDS:
