@@ -26,7 +26,7 @@ MOMENTS = (
     r"WSREP: .*Shifting JOINER -> JOINED",
     r"WSREP: .*Receiving IST",
     r"WSREP_SST: ",
-    r"^View:|\d View:",
+    r"Z View:",  # a line of its own, after the time that Docker adds
 )
 _KILL_TRANSFERS = r"""
 transfer='[m]aria(db-)?backup|[m]bstream|[w]srep_sst'
