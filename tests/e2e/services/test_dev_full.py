@@ -127,8 +127,8 @@ def replace_server(stack: Stack, outputs: dict[str, Any], number: int, *, start_
     assert "3 of 3 members Synced" in shown, shown
     if re.search(r"(?m)^backup +none ", shown):
         assert "but unhealthy: backup;" in shown, shown
-    # The agents have restarted, and may not have archived the log yet.
-    expected = r"(?m)^(backup|restore test|log) +none |but unhealthy: backup;"
+    # The agents have restarted, and may not have archived the log or updated the mirror yet.
+    expected = r"(?m)^(backup|restore test|log|mirror) +none |but unhealthy: backup;"
     assert not DEGRADED.search(re.sub(expected, "", shown)), shown
 
 
