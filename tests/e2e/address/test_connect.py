@@ -20,7 +20,6 @@ from tests.e2e.stack import await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(2400)]
 
-SQLALCHEMY = "SQLAlchemy==2.0.44"
 QUERY = (
     "SELECT CONCAT_WS(' ', CURRENT_USER(), DATABASE(), @@wsrep_node_name,"
     " IF(variable_value = '', 'plain', 'TLS'))"
@@ -41,9 +40,6 @@ def jdbc(room: Path, printed: str) -> Sequence[str]:
 
 def sqlalchemy(room: Path, printed: str) -> Sequence[str]:
     (room / "database.py").write_text(printed)
-    if not (room / "sqlalchemy").exists():
-        fetch = [sys.executable, "-m", "pip", "install", "-q", "--no-compile", f"--target={room}", SQLALCHEMY]
-        subprocess.run(fetch, timeout=600, check=True)
     ask = "database.make_engine(input()).connect().exec_driver_sql(sys.argv[1]).scalar()"
     return [sys.executable, "-Bc", f"import sys, database; print({ask})", QUERY]
 
