@@ -108,7 +108,8 @@ class Notifications:
         )
         if not re.fullmatch(UUID, uuid) or uuid == NULL_UUID or state.name not in names:
             return
-        if state.view_now == f"{uuid} {members}" and state.volume.has("view"):
+        recorded = self.history.view()
+        if state.view_now == f"{uuid} {members}" and recorded and recorded.members == tuple(names):
             return
         try:
             self.history.record_view(
@@ -118,8 +119,7 @@ class Notifications:
             Reports(state).say(
                 f"Cannot write the last Primary view to {state.volume.keep}: {','.join(names)}"
             )
-        else:
-            state.view_now = f"{uuid} {members}"
+        state.view_now = f"{uuid} {members}"  # The writer role needs it, whatever the disk does.
 
     def _record_status(self, notified: Notified) -> None:
         state = self.state

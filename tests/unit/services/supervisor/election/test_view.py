@@ -1,9 +1,12 @@
 """How a member records the views of which its server notifies it."""
 
+from unittest.mock import Mock, patch
+
 import pytest
 
 from galera_swarm.services.supervisor.lifecycle.notifications import Notifications
 from galera_swarm.services.supervisor.member import Notified
+from galera_swarm.services.supervisor.volume import Volume
 from tests.unit.services.supervisor.election.cases import primary
 from tests.unit.services.supervisor.election.member import JOIN, Member
 from tests.unit.services.supervisor.election.tables import UUID_A, UUID_B
@@ -71,6 +74,19 @@ def test_a_view_is_recorded(member: Member) -> None:
     member.log(view("g2,g1", 7))
     notify(member, "g2,g1")
     assert recorded(member) == f"{UUID_A} 7 g1,g2"
+
+
+@pytest.mark.parametrize("failing", [("write",), ("write", "remove")], ids=["full disk", "failing disk"])
+def test_a_view_that_cannot_be_recorded_still_counts_for_the_writer_role(
+    member: Member, failing: tuple[str, ...]
+) -> None:
+    """With the former view, it would wait for a writer that has left, or overlook one that has joined."""
+    notify(member, "g1,g2")
+    with patch.multiple(Volume, **dict.fromkeys(failing, Mock(side_effect=OSError))):
+        notify(member, "g1,g3")
+    assert member.state.member_names() == ["g1", "g3"]
+    notify(member, "g1,g3")
+    assert recorded(member) == f"{UUID_A} -1 g1,g3"
 
 
 def test_the_view_an_sst_brings(member: Member) -> None:
