@@ -146,8 +146,8 @@ def refine_phase(activity: Phase, notified: Notified, *, was_primary: bool) -> P
     if activity in ("joining", "bootstrapping"):
         if notified.is_primary and notified.status in ("synced", "donor"):
             return "primary"
-        if notified.is_primary is False and was_primary:
-            return "nonprimary"
+        if was_primary:  # It catches up like any joiner, even if it has bootstrapped the cluster.
+            return "nonprimary" if notified.is_primary is False else "joining"
     return activity
 
 

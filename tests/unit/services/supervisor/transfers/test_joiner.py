@@ -78,6 +78,13 @@ def test_a_joiner_does_not_wait_for_a_primary_that_has_lost_a_member(tmp_path, a
     assert joiner.killed_after() == seconds
 
 
+@pytest.mark.parametrize("activity", ["joining", "bootstrapping"])
+def test_a_member_that_returns_by_ist_gives_up_however_it_was_started(tmp_path, activity):
+    joiner = FakeJoiner(tmp_path, LOST, PARKED)
+    joiner.member.note(activity=activity, was_primary=True)
+    assert joiner.killed_after() == 60
+
+
 @pytest.mark.parametrize(
     "change",
     [lambda joiner: joiner.log(MET), lambda joiner: joiner.member.note(server_pid=0)],
