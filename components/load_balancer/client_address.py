@@ -1,20 +1,19 @@
 """HAProxy's configuration for `loadBalancer.clientAddress`; config.py and component.py insert it.
 
 With it, HAProxy passes each client's address to the database members in a PROXY header. Members accept that
-header only from an address whose health checks carry a hash of that address and a shared token
-(services/supervisor/balancers.py). They need no setting, so a change restarts only the load balancers.
+header only from an address whose health checks carry a credential (credential.py). They need no setting, so a
+change restarts only the load balancers.
 """
 
-import hashlib
-
+from components.load_balancer.credential import DIGEST
 from galera_swarm.settings.writers import BALANCER_VARIABLE
 
 #: Holds a load balancer's number, which is sent as the client's port, so that members can find its sessions.
 NUMBER_VARIABLE = BALANCER_VARIABLE
 AWAIT_TRUST = "/opt/galera-swarm/trust.lua"
 
-#: For `http-check send`. The hash is valid only for this container's address, so a copy is useless elsewhere.
-_CHECK_HEADER = f' hdr Balancer "${{{NUMBER_VARIABLE}}} %[bc_src,concat(/,proc.token),sha2(256),hex,lower]"'
+#: For `http-check send`.
+_CHECK_HEADER = f' hdr Balancer "${{{NUMBER_VARIABLE}}} %[{DIGEST}]"'
 #: For the writer's and the reader's section, before their own rules.
 _RULES = f"""\
     default-server send-proxy-v2
@@ -29,12 +28,6 @@ _RULES = f"""\
 def additions(is_on: bool) -> tuple[str, str]:
     """Return the extra rules of a `listen` section, and the header of its health check; empty if off."""
     return (_RULES, _CHECK_HEADER) if is_on else ("", "")
-
-
-def secret_section(exchange_token: str) -> str:
-    """Return the section that sets the token. It is a hash, so it does not reveal the members' own token."""
-    token = hashlib.sha256(f"load-balancer/{exchange_token}".encode()).hexdigest()
-    return f"\nglobal\n    set-var proc.token str({token})\n"
 
 
 def unused_until_checked(discovery: str) -> str:

@@ -20,6 +20,7 @@ from components.galera.tls import trusted_by_own_clients
 from components.infrastructure import Infrastructure, ServiceHost
 from components.load_balancer import client_address
 from components.load_balancer.config import READER_PORT, WRITER_PORT, BalancerPlan, configuration
+from components.load_balancer.credential import secret_section
 from components.load_balancer.site import SITE_PORT, SitePlan
 from components.load_balancer.statistics_page import STATS_IDENTITY, STATS_PORT, STATS_USER, statistics_page
 from components.load_balancer.virtual_ip import declare_virtual_ip
@@ -51,7 +52,7 @@ class LoadBalancerArgs:
     issuer: the CA of the statistics pages. metrics: whether Prometheus scrapes them.
     virtual_ip: the address for which keepalived checks them, if any.
     segments: the Galera segment of each host by its name; empty in one datacenter.
-    exchange_token: the members' token, from which the token for passing client addresses is derived.
+    exchange_token: the members' token, from which the load balancers' credential is derived.
     is_new: none is deployed yet, so they start together.
     after: what each waits for. released_by: by server, what a load balancer waits for in place of `after` and
     of the previous one.
@@ -138,8 +139,8 @@ class LoadBalancer(pulumi.ComponentResource):
                 single_writer=args.plan.is_single_writer,
             )
         )
-        if args.plan.client_address:
-            token = pulumi.Output.secret(args.exchange_token).apply(client_address.secret_section)
+        if args.plan.needs_credential:
+            token = pulumi.Output.secret(args.exchange_token).apply(secret_section)
             secret = pulumi.Output.concat(secret, token)
         return [
             *[

@@ -8,6 +8,7 @@ import math
 from dataclasses import dataclass
 
 from components.load_balancer import client_address
+from components.load_balancer.credential import DIGEST
 from components.load_balancer.site import SitePlan, site_sections
 from components.load_balancer.slots import RESOLVED, places
 from galera_swarm.settings.release_series import is_later
@@ -34,11 +35,12 @@ _AWAIT_READER = """\
     tcp-request content accept if { nbsrv(reader) gt 0 } or { date(),sub(proc.started) gt 2 } or WAIT_END
 """
 #: For the writer's section, which gets the reader port's clients while no other member serves.
-_READERS_STAY_READ_ONLY = """\
+_READERS_STAY_READ_ONLY = f"""\
     tcp-response inspect-delay 15s
-    tcp-response content accept unless { fe_name -m str reader }
+    tcp-response content accept unless {{ fe_name -m str reader }}
+    tcp-response content set-var(txn.digest) {DIGEST}
     tcp-response content lua.make_read_only
-    tcp-response content reject unless { var(txn.may_greet) -m bool }
+    tcp-response content reject unless {{ var(txn.may_greet) -m bool }}
 """
 
 
@@ -70,6 +72,10 @@ class BalancerPlan:
     @property
     def is_single_writer(self) -> bool:
         return bool(self.database_ports)
+
+    @property
+    def needs_credential(self) -> bool:
+        return self.client_address or self.is_single_writer
 
     @property
     def database_targets(self) -> dict[int, int]:

@@ -53,11 +53,11 @@ local function add(address)
 end
 
 -- The whole HTTP response, or "". The other scripts use it too.
-function get_from_member(address, path, seconds)
+function get_from_member(address, path, seconds, headers)
     local connection, response = core.tcp(), nil
     connection:settimeout(seconds)
     if connection:connect(address, HEALTH_PORT) then
-        connection:send("GET " .. path .. " HTTP/1.1\r\nHost: load-balancer\r\n\r\n")
+        connection:send("GET " .. path .. " HTTP/1.1\r\nHost: load-balancer\r\n" .. (headers or "") .. "\r\n")
         response = connection:receive("*a")
     end
     connection:close()

@@ -27,7 +27,8 @@ core.register_action("make_read_only", { "tcp-res" }, function(txn)
     if not packet then return end
     if packet:byte() ~= ERROR_PACKET then
         local _, _, id = string.unpack("<BzI4", packet)
-        if not get_from_member(txn.f:bc_dst(), "/fallback/" .. id, ANSWER_SECONDS):find("^HTTP/1%.1 20") then return end
+        local credential = "Balancer: 0 " .. txn:get_var("txn.digest") .. "\r\n"
+        if not get_from_member(txn.f:bc_dst(), "/fallback/" .. id, ANSWER_SECONDS, credential):find("^HTTP/1%.1 20") then return end
     end
     txn:set_var("txn.may_greet", true)
 end)

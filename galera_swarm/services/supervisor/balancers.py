@@ -2,7 +2,8 @@
 
 With `loadBalancer.clientAddress`, the server must accept a PROXY header from them and from nobody else. Any
 container can join the overlay network, so a check authenticates its sender with `Balancer: NUMBER DIGEST`, a
-digest of its address and a token (components/load_balancer/client_address.py).
+digest of its address and a token (components/load_balancer/credential.py). So does a request that makes a
+session read-only.
 """
 
 import hashlib
@@ -79,11 +80,15 @@ class Balancers:
             if path == WRITER and only in (None, address)
         ]
 
-    def authenticate(self, address: str, credential: str) -> bool:
+    def is_authentic(self, address: str, credential: str) -> bool:
         found = _CREDENTIAL.fullmatch(credential)
-        if not found or not hmac.compare_digest(found[2], _digest(f"{address}/{self._token}")):
+        return bool(found and hmac.compare_digest(found[2], _digest(f"{address}/{self._token}")))
+
+    def authenticate(self, address: str, credential: str) -> bool:
+        """Verify a load balancer that sends PROXY headers, and note its number."""
+        if not self.is_authentic(address, credential):
             return False
-        self._numbers[address] = (self._clock(), found[1])
+        self._numbers[address] = (self._clock(), credential.split()[0])
         return True
 
     def authenticated(self) -> frozenset[str]:

@@ -34,7 +34,7 @@ class Routes:
         if request.path == RESERVATION:
             return (HAS_RESERVED, "reserved") if self.role.has_reserved else (202, "free")
         if session := _FALLBACK.fullmatch(request.path):
-            is_balancer = bool(self.balancers.host_patterns(only=request.address))
+            is_balancer = self.balancers.is_authentic(request.address, request.headers.get("balancer", ""))
             is_done = is_balancer and await self.make_read_only(int(session[1]))
             return (200, "read-only") if is_done else (503, "cannot make that session read-only")
         match request.path:

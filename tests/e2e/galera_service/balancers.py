@@ -10,9 +10,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from components.dead_peers import BALANCER_SYSCTLS
-from components.load_balancer.client_address import NUMBER_VARIABLE, secret_section
+from components.load_balancer.client_address import NUMBER_VARIABLE
 from components.load_balancer.component import programs
 from components.load_balancer.config import BalancerPlan, configuration
+from components.load_balancer.credential import secret_section
 from components.load_balancer.statistics_page import STATS_IDENTITY, STATS_PORT, STATS_USER, statistics_page
 from galera_swarm.settings.model.load_balancer import LoadBalancer
 from galera_swarm.settings.writers import WRITERS_VARIABLE
@@ -67,7 +68,7 @@ class Balancers:
         )
         token = (self.members.scratch / "secrets" / "galera_exchange_token").read_text().strip()
         config = configuration(plan) + statistics_page(PASSWORD, metrics=True)
-        files = {**programs(plan), "haproxy.cfg": config + secret_section(token) * client_address}
+        files = {**programs(plan), "haproxy.cfg": config + secret_section(token) * plan.needs_credential}
         files["statistics.pem"] = https.identity(name)
         docker("stop", "--time", "60", name, check=False)
         docker("rm", name, check=False)

@@ -2,6 +2,7 @@
 
 import asyncio
 import errno
+import hashlib
 import re
 import threading
 from collections.abc import Callable, Sequence
@@ -197,6 +198,11 @@ class FakeMember:
     def answer(self, path: str, headers: dict[str, str] | None = None, address: str = BALANCER) -> str:
         status, reason = asyncio.run(self.routes.answer(Request(address, path, headers or {})))
         return f"{status} {reason}"
+
+
+def credential(address: str = BALANCER, token: str = "token") -> str:  # noqa: S107 -- a fake
+    key = hashlib.sha256(f"load-balancer/{token}".encode()).hexdigest()
+    return f"2 {hashlib.sha256(f'{address}/{key}'.encode()).hexdigest()}"
 
 
 class FakePeers:

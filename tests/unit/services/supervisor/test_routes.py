@@ -11,6 +11,7 @@ from galera_swarm.services.supervisor.state import OfRun
 from tests.unit.services.supervisor.fakes import (
     BALANCER,
     FakeMember,
+    credential,
     notified,
     polled,
 )
@@ -173,12 +174,15 @@ def test_only_addresses_are_reported_as_peers(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("address", "status", "seen"), [(BALANCER, "200", ["read-only 17"]), ("172.16.100.9", "503", [])]
+    ("credential_of", "status", "seen"),
+    [(BALANCER, "200", ["read-only 17"]), ("172.16.100.9", "503", []), (None, "503", [])],
 )
-def test_only_a_load_balancer_makes_a_session_read_only(tmp_path: Path, address, status, seen) -> None:
+def test_only_a_load_balancer_makes_a_session_read_only(tmp_path: Path, credential_of, status, seen) -> None:
     member = FakeMember(tmp_path, stage=Stage.WRITER)
-    member.answer("/writer")
-    assert (member.answer("/fallback/17", address=address)[:3], member.seen) == (status, seen)
+    member.answer("/writer")  # Anybody can send this.
+    headers = {"balancer": credential(credential_of)} if credential_of else {}
+    assert (member.answer("/fallback/17", headers)[:3], member.seen) == (status, seen)
+    assert not member.balancers.authenticated(), "its sessions have no PROXY header"
 
 
 @pytest.mark.parametrize(

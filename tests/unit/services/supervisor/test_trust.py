@@ -1,7 +1,6 @@
 """Which load balancers may send a PROXY header."""
 
 import asyncio
-import hashlib
 from pathlib import Path
 
 import pytest
@@ -13,14 +12,10 @@ from tests.unit.services.supervisor.fakes import (
     LOST,
     FakeMember,
     FakeSession,
+    credential,
 )
 
 REFUSED = "404 does not accept client addresses from this load balancer"
-
-
-def credential(address: str = BALANCER, token: str = "token") -> str:  # noqa: S107 -- a fake
-    key = hashlib.sha256(f"load-balancer/{token}".encode()).hexdigest()
-    return f"2 {hashlib.sha256(f'{address}/{key}'.encode()).hexdigest()}"
 
 
 class Trusting(FakeMember):
