@@ -16,6 +16,7 @@ from galera_swarm.services.replication.replication_agent.stored import Fence
 from galera_swarm.settings import binary_log
 from galera_swarm.settings.writers import WRITERS_VARIABLE
 from providers.galera import DatabaseUserProvider
+from providers.members.requests import ask
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.fake_ssh import FakeServer, fake_stack
@@ -79,11 +80,16 @@ def assert_only_agents_write(pair: Members) -> None:
             define(pair, user)
 
 
+def is_open(pair: Members, n: int) -> bool:
+    """Ask as the commands do, since the member may be of 0.7.0."""
+    reply = ask(FakeServer(pair, n), pair.name(n), "status")
+    return not reply.failure and "read_only" not in reply.content["answer"]
+
+
 def assert_opens(pair: Members) -> None:
     lower_fence(FENCE, login(pair, "standby"))
     await_answer(pair, MARKED, "NULL")
-    for n in (1, 2):
-        eventually("open", lambda n=n: "read_only" not in pair.ask(n, "status")["answer"])  # type: ignore[misc]
+    eventually("open", lambda: is_open(pair, 1) and is_open(pair, 2))
     write(pair, "standby")
     define(pair, "standby")
     for user in ("root", "standby", AGENT_USER):
