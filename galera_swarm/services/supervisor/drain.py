@@ -90,7 +90,7 @@ class Drains:
             if not is_drained:
                 self._drain_for_backup()
                 (volume.keep / _ANSWER).touch()
-        elif is_drained:
+        else:  # A full disk may have refused the answer.
             if state.drain is Drain.READERS and not self._stopping.locked():
                 state.drain = Drain.NONE
                 say("Accepting client connections again")

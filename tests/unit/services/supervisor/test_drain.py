@@ -161,6 +161,18 @@ def test_clients_do_not_return_if_a_backup_ends_as_a_stop_begins(
     assert seen == [False, "404/404"]
 
 
+def test_clients_return_after_a_backup_whose_drain_could_not_be_confirmed(
+    follower: Drained, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    follower.check()
+    monkeypatch.setattr(Path, "touch", Mock(side_effect=OSError("No space left on device")))
+    with pytest.raises(OSError, match="No space"):
+        follower.wish(int(time.time()))
+    assert follower.check() == "404/404"
+    follower.wish("")
+    assert follower.check() == "200/404"
+
+
 def test_a_failed_drain_does_not_prevent_a_stop(writer: Drained, capfd: pytest.CaptureFixture[str]) -> None:
     writer.check()
     writer.session.open = Mock(side_effect=MemoryError)
