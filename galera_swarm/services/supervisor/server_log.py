@@ -14,10 +14,19 @@ _PAUSE = re.compile(
     re.MULTILINE,
 )
 _PLACE = re.compile(r"primary = yes.*my_idx = ([0-9]+), memb_num = ([0-9]+)")
+#: MariaDB logs the name of a failed login as the client has sent it: up to 128 characters, which may imitate
+#: whole lines, and the words around a name. So a name lasts until the last end that is within its reach.
+_LOGIN_NAME = re.compile(r" user:? '(?:.{0,128} user:? ')*+(?:.{0,128}'(?:@| host: )')?", re.DOTALL)
+#: Without these, a character of UTF-8 has one byte.
+_CONTINUATIONS = bytes(range(0x80, 0xC0))
 
 
-def _read(log: Path) -> str:
-    return log.read_text("latin-1") if log.exists() else ""
+def _read(log: Path, hint: str = "") -> str:
+    """Return the log without the names of logins, or nothing if it lacks the hint."""
+    text = log.read_bytes() if log.exists() else b""
+    if hint.encode() not in text:
+        return ""
+    return _LOGIN_NAME.sub(" ", text.translate(None, _CONTINUATIONS).decode("latin-1"))
 
 
 def last_lines(log: Path) -> str:
@@ -29,8 +38,7 @@ def last_lines(log: Path) -> str:
 
 
 def lines_with(log: Path, hint: str) -> list[str]:
-    text = _read(log)
-    return [line for line in text.split("\n") if hint in line] if hint in text else []
+    return [line for line in _read(log, hint).split("\n") if hint in line]
 
 
 def _find(pattern: re.Pattern[str], text: str, hint: str, other_hint: str) -> list[Any]:

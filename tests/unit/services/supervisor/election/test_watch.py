@@ -75,6 +75,13 @@ def test_a_shutdown_over_sql_gets_time_to_flush_pages(member: Member, log: str, 
     assert member.process.stops == [seconds]
 
 
+def test_the_name_of_a_refused_login_stops_no_joiner(member: Member) -> None:
+    member.start_server()
+    member.log("[Warning] Access denied for user 'Shifting OPEN -> CLOSED'@'10.0.0.2'\n")
+    member.turns(2)
+    assert member.process.stops == []
+
+
 def test_a_restart_drains_before_it_stops_the_server(member: Member) -> None:
     member.become_primary("g1", 1)
     state, steps = member.state, []
