@@ -23,6 +23,8 @@ DIRTY_READS = "wsrep_sync_wait = 0, wsrep_dirty_reads = ON"
 #: InnoDB lists its transactions in the system's time zone.
 _SETTINGS = f"{SESSION}, {DIRTY_READS}, time_zone = SYSTEM, wait_timeout = 31536000 {ALLOW_DDL}"
 _LACKS_PRIVILEGE = 1227
+#: PyMySQL's error for an account's plugin that it lacks, and the server's for such a client.
+_UNKNOWN_PLUGIN, _UNSUPPORTED_CLIENT = 2059, 1251
 
 
 @dataclass(frozen=True)
@@ -51,20 +53,25 @@ def connect(
 ) -> "pymysql.Connection[Any]":
     """Raises SqlError. seconds: the limit for each answer. as_bytes: texts are not decoded."""
     forget_tls_errors()
-    return pymysql.connect(
-        unix_socket=socket if login.on_socket else None,
-        host="127.0.0.1",
-        port=EXTRA_PORT,
-        user=login.user,
-        password=login.password.encode(),
-        ssl_disabled=login.on_socket and login.user != AGENT_USER,
-        autocommit=True,
-        use_unicode=not as_bytes,
-        init_command=_SETTINGS,
-        connect_timeout=2,
-        read_timeout=seconds,
-        write_timeout=seconds,
-    )
+    try:
+        return pymysql.connect(
+            unix_socket=socket if login.on_socket else None,
+            host="127.0.0.1",
+            port=EXTRA_PORT,
+            user=login.user,
+            password=login.password.encode(),
+            ssl_disabled=login.on_socket and login.user != AGENT_USER,
+            autocommit=True,
+            use_unicode=not as_bytes,
+            init_command=_SETTINGS,
+            connect_timeout=2,
+            read_timeout=seconds,
+            write_timeout=seconds,
+        )
+    except (SqlError, RuntimeError) as exc:  # The latter, if a plugin needs a library, as ed25519 does.
+        if isinstance(exc, SqlError) and exc.args[:1] != (_UNKNOWN_PLUGIN,):
+            raise
+        raise SqlError(_UNSUPPORTED_CLIENT, exc.args[-1]) from exc  # Another account may work.
 
 
 class Session:

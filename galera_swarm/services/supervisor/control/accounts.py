@@ -33,6 +33,4 @@ class Accounts:
                 session.rows("DO 0")
         except SqlError as exc:
             return error_text(exc)
-        except RuntimeError as exc:  # PyMySQL lacks the library for the account's plugin, such as ed25519.
-            return str(exc)
         return ""

@@ -68,10 +68,12 @@ def test_a_percona_server_that_does_not_answer_is_reported(capfd: pytest.Capture
         (DENIED, "mysql", "root galera_swarm_agent root:3316 galera_swarm_agent:3316 mysql"),
         (DENIED, "", "root galera_swarm_agent root:3316 galera_swarm_agent:3316 mysql fails"),
         (LOST, "mysql", "root fails"),
+        (RuntimeError("ed25519 needs pynacl"), "galera_swarm_agent", "root galera_swarm_agent"),
+        (SqlError(2059, "Plugin parsec not configured"), "galera_swarm_agent", "root galera_swarm_agent"),
     ],
 )
 def test_the_next_login_is_tried_unless_the_server_is_gone(
-    monkeypatch: pytest.MonkeyPatch, socket_error: SqlError, works: str, attempts: str
+    monkeypatch: pytest.MonkeyPatch, socket_error: Exception, works: str, attempts: str
 ) -> None:
     """root may have another password by then than this container's secret."""
     tried = []

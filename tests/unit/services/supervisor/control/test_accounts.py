@@ -25,12 +25,12 @@ def test_each_account_is_tried_alone_with_its_own_password(
 
     def reply(_statement: str) -> list[tuple[str]]:
         if tried[-1].user == "root":
-            raise SqlError(4151, "Locked") if tried[-1].on_socket else RuntimeError("needs pynacl")
+            raise SqlError(4151, "Locked") if tried[-1].on_socket else SqlError(1251, "Plugin")
         return []
 
     names = ["root@localhost", "root@%", "galera_swarm_agent@%", "mysql@localhost"]
     assert Accounts(paths, connect).try_logins(names) == {
-        "errors": dict(zip(names, ["ERROR 4151: Locked", "needs pynacl", "", ""], strict=True)),
+        "errors": dict(zip(names, ["ERROR 4151: Locked", "ERROR 1251: Plugin", "", ""], strict=True)),
         "options": ["--max_connections=9"],
     }
     assert tried[2:] == [Login("galera_swarm_agent", "root-secret", False), Login("mysql", "monitor-secret")]
