@@ -22,7 +22,7 @@ MONITOR_USER = "galera_swarm_monitor"
 DIRTY_READS = "wsrep_sync_wait = 0, wsrep_dirty_reads = ON"
 #: InnoDB lists its transactions in the system's time zone.
 _SETTINGS = f"{SESSION}, {DIRTY_READS}, time_zone = SYSTEM, wait_timeout = 31536000 {ALLOW_DDL}"
-_LACKS_PRIVILEGE = 1227
+_LACKS_PRIVILEGE = (1142, 1227)
 #: PyMySQL's error for an account's plugin that it lacks, and the server's for such a client.
 _UNKNOWN_PLUGIN, _UNSUPPORTED_CLIENT = 2059, 1251
 
@@ -90,7 +90,7 @@ class Session:
                 cursor.execute(statement)
                 return list(cursor.fetchall())
         except SqlError as exc:
-            if not is_refusal(exc) or exc.args[0] == _LACKS_PRIVILEGE:  # A better login may work by then.
+            if not is_refusal(exc) or exc.args[0] in _LACKS_PRIVILEGE:  # A better login may work by then.
                 self.close()
             raise
 

@@ -93,7 +93,7 @@ def test_the_next_login_is_tried_unless_the_server_is_gone(
     assert " ".join(tried) == attempts
 
 
-@pytest.mark.parametrize(("code", "connections"), [(1205, 1), (1227, 2), (2013, 2)])
+@pytest.mark.parametrize(("code", "connections"), [(1205, 1), (1142, 2), (1227, 2), (2013, 2)])
 def test_a_connection_is_kept_unless_it_is_lost_or_lacks_a_privilege(
     monkeypatch: pytest.MonkeyPatch, code: int, connections: int
 ) -> None:
