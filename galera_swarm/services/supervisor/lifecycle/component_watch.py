@@ -10,6 +10,7 @@ from galera_swarm.services.supervisor.bootstrap.initial import InitialBootstrap
 from galera_swarm.services.supervisor.data import inconsistency
 from galera_swarm.services.supervisor.data.kept import DONOR, KeptData
 from galera_swarm.services.supervisor.data.own_answer import OwnAnswer
+from galera_swarm.services.supervisor.election.ballot import is_obsolete
 from galera_swarm.services.supervisor.election.rounds import table_for
 from galera_swarm.services.supervisor.election.running import Split, find_split, should_step_down
 from galera_swarm.services.supervisor.election.standing import Standing, standings_of
@@ -64,6 +65,8 @@ class ComponentWatch:
             self._run = _Run(self._state.has_exited)
         run, phase = self._run, self._state.phase()
         if run.has_exited.is_set():
+            if phase == "failed":
+                self._release_obsolete_vote()
             return
         run.turns += 1
         if phase != run.phase:
@@ -80,6 +83,12 @@ class ComponentWatch:
 
     def _ask(self, waited: float = 0) -> list[Answer]:
         return asyncio.run(self.peers.ask_each(waited))
+
+    def _release_obsolete_vote(self) -> None:
+        """A failed member votes too, but holds no round that would free its vote for the next winner."""
+        ballot = self.own.ballot
+        if (vote := ballot.current()) and is_obsolete(vote, standings_of(self._ask()), self.own.absent()):
+            ballot.release(vote)
 
     def _stop(self, text: str, seconds: float | None = None) -> None:
         if not self._run.has_exited.is_set():

@@ -1,8 +1,10 @@
 """Votes between members, and when a member without quorum stops its server to take part in an election."""
 
+import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 from hypothesis import settings
@@ -11,9 +13,16 @@ from galera_swarm.services.supervisor.election.rounds import Election, Round
 from galera_swarm.services.supervisor.election.running import should_step_down
 from galera_swarm.services.supervisor.election.standing import Data, LastView, Standing
 from galera_swarm.services.supervisor.election.table import Verdict, table_of
+from galera_swarm.services.supervisor.lifecycle.component_watch import ComponentWatch
 from galera_swarm.services.supervisor.member import Answer, Phase
 from tests.unit.services.supervisor.exchange.fake_network import FakeNetwork, Host
-from tests.unit.services.supervisor.lifecycle.members import UUID_A, VIEW, make_unwritable, run_fake_server
+from tests.unit.services.supervisor.lifecycle.members import (
+    UUID_A,
+    VIEW,
+    make_unwritable,
+    park,
+    run_fake_server,
+)
 
 
 async def _no_pause(_seconds: float) -> None:
@@ -131,6 +140,30 @@ def test_a_promise_ends_with_the_candidacy(network: FakeNetwork, end: str) -> No
     assert refusal(first) == ""
     ENDS[end](first)
     assert after_a_round(second) == ""
+
+
+def after_a_turn_of_the_watch(host: Host) -> str:
+    peers = SimpleNamespace(ask_each=lambda waited: asyncio.to_thread(host.answers, waited))
+    ComponentWatch(own=host.parts.own, peers=peers, process=None, bootstrap=None, clock=float).turn()
+    return candidates(host)[0]
+
+
+def test_a_member_that_cannot_recover_votes_for_the_winner_of_each_crash(network: FakeNetwork) -> None:
+    """It holds no rounds, and the others have continued without it."""
+    first, second, failed = network.three()
+    for host in (first, second):
+        host.volume.write("view", f"{UUID_A} 20 galera-1,galera-2")
+    failed.state.activity = "failed"
+    assert first.run(election_of(first).hold_round(0)).verdict.action == "bootstrap"
+    assert after_a_turn_of_the_watch(failed) == "galera-1"
+
+    first.state.epoch = "0" * 16
+    for host, seqno in ((first, 60), (second, 61)):
+        host.volume.remove("vote")
+        park(host.parts, seqno).state.volume.write("view", f"{UUID_A} 55 galera-1,galera-2")
+    after_a_turn_of_the_watch(failed)
+    verdict = second.run(election_of(second).hold_round(0)).verdict
+    assert verdict.action == "bootstrap", verdict.reason
 
 
 def test_a_promise_given_again_in_the_meantime_stays(network: FakeNetwork) -> None:
