@@ -4,6 +4,7 @@ Every method may block, since the volume's disk may hang. Those that write raise
 """
 
 import ctypes
+import errno
 import os
 import re
 import sys
@@ -21,6 +22,8 @@ CREATING_PERMIT = "../galera-swarm-birth"
 DISCARD, CONSENT, ABSENT = "operator/discard", "operator/consent", "operator/absent"
 #: This exists while the whole cluster is read-only (standby_rules.py).
 READ_ONLY_TABLE = "../mysql/galera_swarm_read_only.frm"
+#: The container that acts as the member holds a lock on it.
+LOCK = "lock"
 ADDRESS = re.compile(r"[0-9]+(?:\.[0-9]+){3}")
 _RESERVE, _RESERVE_BYTES = "reserve", 65536
 _LOW_KIB = 65536
@@ -65,6 +68,14 @@ class Volume:
 
     def has(self, name: str) -> bool:
         return os.path.exists(f"{self.keep}/{name}")
+
+    def is_broken(self) -> bool:
+        """Return whether the kernel has made its filesystem read-only, or shut it down."""
+        try:
+            os.close(os.open(self.keep / LOCK, os.O_WRONLY))
+        except OSError as exc:
+            return exc.errno in (errno.EROFS, errno.EIO)
+        return False
 
     def write(self, name: str, text: str, *, is_synced: bool = False) -> None:
         """Replace a file atomically."""

@@ -30,6 +30,9 @@ class Listener:
             request = self.exchange.read_request(stream.readline(MAX_REQUEST))
         if not request or request.verb not in ("ask", "vote", "release", "watch"):
             return
+        # Elections wait for the vote of every member that answers, even of one that is declared absent.
+        if not self.state.server_pid and self.state.volume.is_broken():
+            return
         self.addresses.record(request.member, connection.getpeername()[0])
         if request.verb == "release":
             self.ballot.release(request.vote)

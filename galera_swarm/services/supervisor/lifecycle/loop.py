@@ -29,6 +29,7 @@ from galera_swarm.services.supervisor.reports import Reports
 from galera_swarm.services.supervisor.server_log import lines_with
 from galera_swarm.services.supervisor.tasks import repeat
 from galera_swarm.services.supervisor.transfers.failures import count_failure
+from galera_swarm.services.supervisor.volume import LOCK
 
 #: While a member waits, the cluster may be down, so its first rounds follow each other quickly.
 _EAGER_PAUSE, _EAGER_SECONDS, _USUAL_PAUSE = 0.1, 20, 0.5
@@ -79,7 +80,7 @@ class Lifecycle:
     def _lock_volume(self) -> None:
         """Two containers on one volume would both act as this member, and an old one may be stopping."""
         self._volume.keep.mkdir(exist_ok=True)
-        lock = os.open(self._volume.keep / "lock", os.O_WRONLY | os.O_CREAT, 0o644)
+        lock = os.open(self._volume.keep / LOCK, os.O_WRONLY | os.O_CREAT, 0o644)
         os.set_inheritable(lock, True)
         while True:
             with suppress(BlockingIOError):

@@ -1,9 +1,12 @@
 """Votes between members, and when a member without quorum stops its server to take part in an election."""
 
 import asyncio
+import errno
+import os
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -226,3 +229,25 @@ def test_an_absent_member_is_not_waited_for() -> None:
 def test_a_newer_view_decides_whom_a_member_without_quorum_waits_for() -> None:
     """The others continued without it and without the third member; then they stopped."""
     assert steps_down([standing(2, "parked", LastView(UUID_A, 80, ("galera-2",)), seqno=90)], 3)
+
+
+@pytest.mark.parametrize("view", ["galera-1,galera-2", VIEW])
+@pytest.mark.parametrize("error", [errno.EROFS, errno.EIO])
+def test_an_absent_member_with_a_broken_disk_holds_up_no_election(
+    network: FakeNetwork, monkeypatch: pytest.MonkeyPatch, view: str, error: int
+) -> None:
+    first, second, broken = network.three()
+    for host in (first, second):
+        host.volume.write("view", f"{UUID_A} 20 {view}")
+        host.parts.own.settings = replace(host.parts.settings, absent="galera-3")
+    broken.state.activity, real_open = "failed", os.open
+
+    def fake_open(path, flags, *more):
+        if Path(path).is_relative_to(broken.volume.data) and flags & os.O_WRONLY:
+            raise OSError(error, os.strerror(error))
+        return real_open(path, flags, *more)
+
+    make_unwritable(broken.state)
+    monkeypatch.setattr(os, "open", fake_open)
+    verdict = first.run(election_of(first).hold_round(0)).verdict
+    assert verdict.action == "bootstrap", verdict.reason
