@@ -11,6 +11,7 @@ from subprocess import Popen, TimeoutExpired
 from galera_swarm.services.supervisor import programs
 from galera_swarm.services.supervisor.kernel import read
 from galera_swarm.services.supervisor.log import show
+from galera_swarm.services.supervisor.member import Drain
 from galera_swarm.services.supervisor.reports import Reports
 from galera_swarm.services.supervisor.server_log import lines_with
 from galera_swarm.services.supervisor.state import State
@@ -129,6 +130,8 @@ class ServerProcess:
     def restart(self) -> None:
         has_exited = self._state.has_exited
         self._drain()
+        if has_exited.is_set() and not self.is_stopping:  # The drain may have reached the next run.
+            self._state.drain = Drain.NONE
         self.stop_for_election(has_exited)
 
     def stop_for_good(self) -> bool:

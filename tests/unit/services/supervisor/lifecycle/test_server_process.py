@@ -102,6 +102,20 @@ def test_a_stop_drains_a_primary_member_first_unless_it_is_drained(
     assert member.state.reason.endswith("[v1 stopping]")
 
 
+def test_a_drain_that_outlasts_its_server_leaves_the_next_one_alone(member: Supervised) -> None:
+    def slow_drain() -> None:
+        member.state.signal_server(SIGKILL)
+        first.result(20)
+        member.state.begin_run()
+        member.start(is_primary=True)
+        member.state.drain = Drain.ALL
+
+    member.process = ServerProcess(member.state, member.process.log, slow_drain)
+    first = member.start(is_primary=True)
+    member.process.restart()
+    assert (member.state.drain, member.state.steps_down) == (Drain.NONE, False)
+
+
 def test_a_stop_kills_a_joiner_that_ignores_it(member: Supervised) -> None:
     status = member.start(IGNORES_TERM)
     assert member.process.stop_for_good()
