@@ -179,6 +179,11 @@ class EtcdDiscovery(Discovery):
             f"{self._root}/bootstrap",
             f"{self._state.name} {self._state.epoch} {os.urandom(16).hex()}",
         )
+        if former := self._claim:  # It may not be released yet, and would last as long as our lease.
+            try:
+                self._etcd.transact([is_equal(key, former)], [delete(key)])
+            except EtcdError:
+                return _SILENT
         self._claim, self._has_recorded_uuid = claim, False
         with suppress(EtcdError):
             if self._etcd.transact([is_absent(key), *comparisons], [*writes, put(key, claim, self._lease)]):

@@ -225,6 +225,22 @@ class TestOnce:
         assert f"{ROOT}/bootstrap" not in etcd.keys
         assert etcd.keys.get(f"{ROOT}/uuid") == ((UUID_A, "") if succeeds else None)
 
+    @pytest.mark.parametrize("claim", CLAIMS)
+    def test_a_claim_that_was_not_released_yet_is_replaced(
+        self, member: Parts, etcd: FakeEtcd, claim: str
+    ) -> None:
+        """As after a lost reply, or new init scripts. Its lease is renewed, so it would never expire."""
+        assert CLAIMS[claim](member.discovery) is None
+        assert CLAIMS[claim](member.discovery) is None
+        member.discovery.register()
+        assert f"{ROOT}/bootstrap" not in etcd.keys
+
+    def test_a_refused_claim_does_not_remove_that_of_another(self, member: Parts, etcd: FakeEtcd) -> None:
+        etcd.keys[f"{ROOT}/bootstrap"] = theirs = ("galera-db-2 epoch id", "5")
+        for _ in range(2):
+            assert "another member is bootstrapping" in outcome(member.discovery.claim_bootstrap(UUID_A))
+        assert etcd.keys[f"{ROOT}/bootstrap"] == theirs
+
     def test_the_recorded_uuid_is_never_overwritten(self, member: Parts, etcd: FakeEtcd) -> None:
         etcd.keys[f"{ROOT}/uuid"] = (UUID_B, "")
         run_fake_server(member.state)
