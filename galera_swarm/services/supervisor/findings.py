@@ -10,9 +10,10 @@ _OTHER_ENGINES = """SELECT 'engine', COUNT(*) OVER (), CONCAT(table_schema, '.',
     FROM information_schema.tables WHERE engine <> 'InnoDB' AND table_type <> 'TEMPORARY'
     AND table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
     /*M! AND NOT FIND_IN_SET(CONCAT('REPLICATE_', engine), @@global.wsrep_mode) */ LIMIT 5"""
-_WITHOUT_KEY = """SELECT 'key', COUNT(*) OVER (), CONCAT(
+_WITHOUT_KEY = """SELECT 'key', COUNT(*) OVER (), /*!80000 REPLACE(t.name, '/', '.') *//*M! CONCAT(
         CONVERT(CONVERT(CAST(SUBSTRING_INDEX(t.name, '/', 1) AS BINARY) USING filename) USING utf8mb4), '.',
-        CONVERT(CONVERT(CAST(SUBSTRING_INDEX(t.name, '/', -1) AS BINARY) USING filename) USING utf8mb4)), '-'
+        CONVERT(CONVERT(CAST(SUBSTRING_INDEX(t.name, '/', -1) AS BINARY) USING filename) USING utf8mb4))
+        */, '-'
     FROM information_schema./*M! innodb_sys_indexes *//*!80000 innodb_indexes */ i
     JOIN information_schema./*M! innodb_sys_tables *//*!80000 innodb_tables */ t ON t.table_id = i.table_id
     WHERE i.name = 'GEN_CLUST_INDEX' AND t.name NOT LIKE 'mysql/%' AND t.name NOT LIKE 'sys/%' AND NOT EXISTS

@@ -1,5 +1,6 @@
 """Tests which member reports the tables that may differ to `status`."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -44,3 +45,10 @@ def test_a_search_that_fails_does_not_hide_the_other(code: int, is_late: bool) -
     keyless = Tables("key", 1, "a.c", "-")
     session = FakeSession({"^SELECT 'engine'": sql.SqlError(code, "failed"), "^SELECT 'key'": [keyless]})
     assert tables_that_may_differ(session) == [*[Tables("late", 0, "-", "-")] * is_late, keyless]
+
+
+def test_mysql_is_not_asked_for_the_character_set_of_file_names() -> None:
+    """It would refuse the search for tables without a key, with error 1115."""
+    tables_that_may_differ(session := FakeSession())
+    (search,) = session.matching("^SELECT 'key'")
+    assert "USING filename" not in re.sub(r"(?s)/\*M!.*?\*/", "", search)
