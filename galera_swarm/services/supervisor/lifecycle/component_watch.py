@@ -162,8 +162,9 @@ class ComponentWatch:
             with self._state.recording:
                 if not self._run.has_exited.is_set():
                     inconsistency.record_lost_vote(self._state, KeptData(self._state.volume))
-            # After a SHUTDOWN statement, it needs time to flush pages.
-            seconds = None if "Normal shutdown" in log else _BROKEN_SERVER_SECONDS
+            # After a SHUTDOWN statement, it needs time to flush pages. The second line is Percona's.
+            is_shutdown = "Normal shutdown" in log or "Received SHUTDOWN from user" in log
+            seconds = None if is_shutdown else _BROKEN_SERVER_SECONDS
             self._stop("The server has left the cluster by itself; restarting it", seconds)
 
     def _check_lost_quorum(self, seconds: int) -> None:

@@ -65,7 +65,14 @@ def test_a_server_waits_without_quorum_until_all_required_members_answer(member:
     assert member.process.stops == [None]
 
 
-@pytest.mark.parametrize(("log", "seconds"), [("nothing", 10), ("mariadbd: Normal shutdown", None)])
+@pytest.mark.parametrize(
+    ("log", "seconds"),
+    [
+        ("nothing", 10),
+        ("mariadbd: Normal shutdown", None),
+        ("[MY-013172] [Server] Received SHUTDOWN from user root. Shutting down mysqld", None),
+    ],
+)
 def test_a_shutdown_over_sql_gets_time_to_flush_pages(member: Member, log: str, seconds: int | None) -> None:
     member.start_server()
     member.turns()
