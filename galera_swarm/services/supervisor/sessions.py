@@ -16,8 +16,9 @@ CLIENTS = "host LIKE '%:%' AND host NOT LIKE '127.0.0.1:%'"
 #: The session of a replica never pauses, reads no table, and is resumed by the replica.
 REPLICAS = "command LIKE 'Binlog Dump%'"
 APPLICATIONS = f"{CLIENTS} AND user <> '{AGENT_USER}' AND NOT {REPLICAS}"
-#: DDL that waits for its turn is already replicated: KILL would cancel it on this member alone.
-_MAY_BE_KILLED = "IFNULL(state, '') NOT LIKE '%isolation'"
+#: DDL that waits for its turn is already replicated: KILL would cancel it on this member alone. The
+#: second state is Percona's.
+_MAY_BE_KILLED = "IFNULL(state, '') NOT LIKE '%isolation' AND IFNULL(state, '') NOT LIKE '%initiating TOI%'"
 _OWN_ACCOUNTS = (
     "'system user', 'event_scheduler', 'unauthenticated user', 'mysql', 'swarm_monitoring',"
     f" '{AGENT_USER}', 'galera_swarm_monitor', 'galera_swarm_upgrade'"

@@ -27,6 +27,8 @@ _NO_DDL = re.compile(r"(?is) TEMPORARY | TABLE .*[ (]SELECT ")
 _NO_DDL_STATE = re.compile(r"Waiting.*|Sending data|Commit|Query end|Freeing items")
 _WAITS = re.compile(r"Waiting for .*(?:lock|flush)")
 _APPLIER_WAITS = re.compile(r"Waiting for .*lock|Waiting .*(?:isolation|flush)")
+#: The second state is Percona's.
+_AWAITS_TURN = re.compile("isolation$|initiating TOI")
 
 
 class Cause(StrEnum):
@@ -121,7 +123,7 @@ def _is_ddl(process: Process) -> bool:
 def closable(processes: Sequence[Process]) -> list[int]:
     """DDL that waits for its turn is already replicated: KILL would cancel it on this member alone."""
     spared = (_APPLIER, "event_scheduler", "galera_swarm_monitor")
-    return [each.id for each in processes if each.user not in spared and not each.state.endswith("isolation")]
+    return [each.id for each in processes if each.user not in spared and not _AWAITS_TURN.search(each.state)]
 
 
 @dataclass(frozen=True, kw_only=True)

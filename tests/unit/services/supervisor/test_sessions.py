@@ -1,12 +1,14 @@
 """Logging in, and closing clients' sessions on both flavors."""
 
+import sqlite3
+from contextlib import closing
 from typing import Any
 from unittest import mock
 
 import pymysql
 import pytest
 
-from galera_swarm.services.supervisor.sessions import close_between_transactions, from_hosts, kill
+from galera_swarm.services.supervisor.sessions import close_between_transactions, find, from_hosts, kill
 from galera_swarm.services.supervisor.sql import Session, SqlError, logins
 from tests.unit.services.supervisor.fakes import DENIED, LOST, FakeSession, Rows
 
@@ -18,6 +20,25 @@ REMAIN = "galera-swarm: Sessions that were never idle between transactions and r
 )
 def test_the_condition_for_hosts(patterns: list[str], condition: str) -> None:
     assert from_hosts(patterns) == condition
+
+
+@pytest.mark.parametrize(
+    ("state", "is_found"),
+    [
+        (None, True),
+        ("Waiting for table metadata lock", True),
+        ("Waiting to execute in isolation", False),
+        ("wsrep: initiating TOI for write set (-1)", False),
+    ],
+)
+def test_ddl_that_waits_for_its_turn_is_spared(state: str | None, *, is_found: bool) -> None:
+    with closing(sqlite3.connect(":memory:")) as server:
+        server.execute("ATTACH ':memory:' AS information_schema")
+        server.execute(
+            "CREATE TABLE information_schema.processlist AS SELECT 7 id, 'h' host, ? state", [state]
+        )
+        session = FakeSession({"": lambda: server.execute(session.statements[-1]).fetchall()})
+        assert find(session, "TRUE") == ({7: "h"} if is_found else {})
 
 
 def test_a_session_that_has_ended_does_not_spare_the_next_but_a_lost_server_ends_the_attempt() -> None:

@@ -234,6 +234,7 @@ def test_only_clients_are_closed_and_no_ddl_that_is_already_replicated(tmp_path)
         row(20, "galera_swarm_monitor"),
         row(21, "event_scheduler"),
         row(22, state="Waiting to execute in isolation"),
+        row(23, state="wsrep: initiating TOI for write set (-1)"),
     ]
     stall = FakeStall(tmp_path, LOCKED, "free", [AHEAD], [*spared, row(30), row(31)])
     stall.session.replies["KILL CONNECTION 30"] = DENIED
