@@ -3,6 +3,7 @@
 The configuration checks use them. MariaDB's depend on its version, and an unknown one counts as the newest.
 """
 
+from functools import cache
 from typing import Final
 
 from galera_swarm.settings.charsets import DEFAULT_COLLATIONS
@@ -62,6 +63,7 @@ _OF_MYSQL_8: Final = {
 _OF_MYSQL_8_ALONE: Final = ("bg_", "bs_", "gl_", "mn_cyrl_", "nb_", "nn_", "ru_", "sr_latn_")
 
 
+@cache
 def of_mariadb(charset: str, version: Version = NEWEST) -> frozenset[str]:
     """Return the collations that this release of MariaDB has for a character set."""
     if charset == "binary":
@@ -85,6 +87,7 @@ def of_mariadb(charset: str, version: Version = NEWEST) -> frozenset[str]:
     return frozenset(f"{charset}_{name}" for name in found)
 
 
+@cache
 def of_mysql(charset: str, _version: Version = NEWEST) -> frozenset[str]:
     """Return the collations that MySQL 8 has for a character set, and Percona XtraDB Cluster with it."""
     if charset == "binary":

@@ -1,6 +1,7 @@
 """Problems of a stack's configuration, and their formatting."""
 
 import json
+import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -12,6 +13,7 @@ NAMESPACE = "galera-swarm"
 
 #: Longer values are cut in messages.
 _SHOWN_CHARACTERS = 80
+_WORD = re.compile(r"[\w-]+")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -54,7 +56,7 @@ def join(path: Sequence[str | int]) -> str:
     for step in path:
         if isinstance(step, int):
             key += f"[{step}]"
-        elif step and all(character.isalnum() or character in "-_" for character in step):
+        elif _WORD.fullmatch(step):
             key += f".{step}" if key else step
         else:
             key += f"[{json.dumps(step, ensure_ascii=False)}]"

@@ -156,7 +156,11 @@ def upgrade_note(kept_images: Sequence[Kept]) -> str:
 
 def newest_images(config: StackConfig) -> dict[str, str]:
     """Return the default images of a new stack, by key."""
-    found = {"database.image": config.database.of_flavor.image}
-    for name, service in config.services.items():
-        found |= {f"{name}.{key}": image for key, image in type(service)().values(*service.IMAGES).items()}
-    return found
+    return {"database.image": config.database.of_flavor.image} | _SERVICES_IMAGES
+
+
+_SERVICES_IMAGES = {
+    f"{name}.{key}": image
+    for name, service in StackConfig().services.items()
+    for key, image in service.values(*service.IMAGES).items()
+}

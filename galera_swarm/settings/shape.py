@@ -20,6 +20,8 @@ from galera_swarm.settings.problems import NAMESPACE, Problem, join, show
 #: Sections whose other keys are ignored while they are disabled, because earlier releases accepted that.
 ONCE_OFF = ("backup",)
 
+_DEFAULTS = StackConfig()
+
 Raw = dict[str, Any]
 Loc = tuple[str | int, ...]
 
@@ -39,7 +41,7 @@ class Shape:
 
 def read_shape(raw: Raw) -> Shape:
     """Validate a raw configuration, resetting each invalid value to its default."""
-    shape = Shape(config=StackConfig(), problems=[], unsure=set())
+    shape = Shape(config=_DEFAULTS, problems=[], unsure=set())
     raw = spelling.plain(_without_once_off(json.loads(json.dumps(raw, default=str))))
     while True:
         try:

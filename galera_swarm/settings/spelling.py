@@ -17,10 +17,10 @@ _WHOLE: Final = re.compile(r"\s*[-+]?[0-9]{1,18}\s*", re.ASCII)
 
 def plain(value: Any, annotation: Any = StackConfig) -> Any:
     """Convert a value to its annotated type, or return it unchanged if that would need a guess."""
-    holds = schema.inner(annotation)
+    holds = schema.inner(annotation) if isinstance(value, (dict, list)) else None
     if isinstance(value, dict):
         fields = schema.fields_of(annotation) if schema.is_section(annotation) else {}
-        inside = {name: schema.bare(field.annotation) for name, field in fields.items()}
+        inside = {name: schema.bare(fields[name].annotation) for name in value if name in fields}
         below = holds[1] if holds is not None and holds[0] != "[]" else None
         return {name: plain(item, inside.get(name, below)) for name, item in value.items()}
     if isinstance(value, list):

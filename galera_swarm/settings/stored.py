@@ -32,11 +32,14 @@ class State:
 
     def __init__(self, resources: Sequence[Mapping[str, Any]]) -> None:
         self.resources = resources
+        self._by_type: dict[str, Mapping[str, Mapping[str, Any]]] = {}
 
     def all(self, type_: str) -> dict[str, Mapping[str, Any]]:
         """Return the outputs of each resource whose type ends like this."""
-        found = (resource for resource in self.resources if resource["type"].endswith(type_))
-        return {resource["urn"].rpartition("::")[2]: resource["outputs"] for resource in found}
+        if type_ not in self._by_type:
+            found = (resource for resource in self.resources if resource["type"].endswith(type_))
+            self._by_type[type_] = {each["urn"].rpartition("::")[2]: each["outputs"] for each in found}
+        return dict(self._by_type[type_])
 
     def container(self, service: str) -> Mapping[str, Any]:
         """Return a service's container spec; empty if it is not deployed."""

@@ -37,6 +37,13 @@ class LimitedLoader(yaml.SafeLoader):  # type: ignore[misc]
         self._values = self._characters = self._level = self._deepest = 0
         self._sizes: dict[yaml.Node, _Size] = {}
 
+    def fetch_flow_collection_start(self, token_class: type) -> None:
+        """Refuse too many brackets at once: the scanner reads ahead, with work for each one that is open."""
+        if self.flow_level >= MOST_LEVELS:
+            message = f"{_TOO_DEEP}, in line {self.line + 1}"
+            raise LimitError(message)
+        super().fetch_flow_collection_start(token_class)
+
     def compose_node(self, parent: yaml.Node | None, index: Any) -> yaml.Node:
         """Compose a node and count it; an alias counts like the node that it names."""
         event = self.peek_event()

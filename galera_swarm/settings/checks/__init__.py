@@ -76,7 +76,7 @@ def run(context: Context, unsure: Collection[str], table: Sequence[Check] = TABL
     """Run the checks. Keys in `unsure` have no known value, so checks neither read nor report them."""
     found: list[Problem] = []
     for check in table:
-        if any(covers(key, read) for key in unsure for read in check.reads):
+        if unsure and any(covers(key, read) for key in unsure for read in check.reads):
             continue
         for problem in check.find(context):
             if not any(covers(key, problem.key) for key in unsure) and problem not in found:

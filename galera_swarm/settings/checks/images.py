@@ -7,10 +7,12 @@ enabled.
 
 import re
 from collections.abc import Iterator
+from itertools import starmap
 
 from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.collations import NEWEST
 from galera_swarm.settings.model import StackConfig
+from galera_swarm.settings.model.service import Service
 from galera_swarm.settings.problems import Problem, show
 
 IMAGE = re.compile(
@@ -48,16 +50,16 @@ def untagged(key: str, given: str, who: str) -> Problem:
     return Problem(key=key, value=show(given), text=text, is_warning=True)
 
 
-def _of(name: str) -> Check:
+def _of(name: str, default: Service) -> Check:
     """Return the check for one service's images. The database's image has its own, in `database.py`."""
+    examples = default.values(*default.IMAGES)
 
     def find(context: Context) -> Iterator[Problem]:
         service = context.config.services[name]
-        examples = type(service)().values(*service.IMAGES)
         for key, image in service.in_use(*service.IMAGES).items():
             yield from reference(f"{name}.{key}", image, examples[key])
 
     return Check(reads=(f"{name}.enabled",), find=find)
 
 
-CHECKS = tuple(map(_of, StackConfig().services))
+CHECKS = tuple(starmap(_of, StackConfig().services.items()))

@@ -54,9 +54,10 @@ def _limit_of(name: str) -> Check:
 
     def find(context: Context) -> Iterator[Problem]:
         servers, service = context.config.servers, context.config.services[name]
-        limit = getattr(service, _LIMIT) if service.enabled else None
+        if not service.enabled or (limit := getattr(service, _LIMIT)) is None:
+            return
         most = smallest_memory_mb(servers.expanded[: service.carriers(servers.count)])
-        if limit is not None and most is not None and limit > most - SYSTEM_MB:
+        if most is not None and limit > most - SYSTEM_MB:
             text = (
                 f"must be {most - SYSTEM_MB} or less: the smallest server has {most} MB and the system needs"
                 f" {SYSTEM_MB}"

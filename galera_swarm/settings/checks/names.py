@@ -3,6 +3,7 @@
 import difflib
 import re
 from collections.abc import Collection
+from functools import cache
 from ipaddress import IPv4Network, ip_address, ip_network
 
 _LABEL = re.compile(r"[a-z0-9]+(-[a-z0-9]+)*")
@@ -64,6 +65,7 @@ def is_address(text: str) -> bool:
     return True
 
 
+@cache
 def ipv4_network(cidr: str) -> IPv4Network | None:
     """Parse a CIDR network; None if it is invalid or has host bits set."""
     try:

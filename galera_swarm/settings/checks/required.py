@@ -4,6 +4,7 @@ The model gives them an empty default and the mark `required`, so that the other
 """
 
 from collections.abc import Iterator, Mapping
+from functools import cache
 
 from pydantic import SecretStr
 
@@ -11,6 +12,7 @@ from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
 from galera_swarm.settings.model.section import Section
 from galera_swarm.settings.problems import Problem, join
+from galera_swarm.settings.schema import all_keys
 
 _HINTS = {
     "cloud.endpoint": "the URL of the SoftLayer API, such as https://api.softlayer.com/xmlrpc/v3.1",
@@ -46,15 +48,22 @@ def missing_keys(context: Context) -> Iterator[Problem]:
 
 
 def _missing(section: Section, path: tuple[str | int, ...]) -> Iterator[Problem]:
-    for name, field in type(section).model_fields.items():
-        alias, value = field.alias or name, getattr(section, name)
-        here = (*path, alias)
-        extra = field.json_schema_extra
-        if isinstance(extra, dict) and extra.get("required") and not _text(value):
+    for name, alias, is_required in _leads(type(section)):
+        value, here = getattr(section, name), (*path, alias)
+        if is_required and not _text(value):
             hint = _HINTS.get(join(here), _HINTS.get(alias, "a value"))
             yield Problem(key=join(here), text=f"is required: {hint}")
         for step, item in _items(value):
             yield from _missing(item, (*here, *step))
+
+
+@cache
+def _leads(section: type[Section]) -> list[tuple[str, str, bool]]:
+    """Return the name, key and `required` of each field that is required, or has such a key within it."""
+    keys = {key.path: key for key in all_keys(section)}
+    leading = {path[0] for path, key in keys.items() if key.required}
+    aliases = {name: field.alias or name for name, field in section.model_fields.items()}
+    return [(name, alias, keys[alias,].required) for name, alias in aliases.items() if alias in leading]
 
 
 def _text(value: object) -> str:

@@ -88,7 +88,7 @@ def datacenters(context: Context) -> Iterator[Problem]:
 
 def datacenter_problems(key: str, name: str) -> Iterator[Problem]:
     """Reject a malformed or closed datacenter, and warn of an unknown or closing one."""
-    near = names.nearest(name.lower(), catalogue.DATACENTERS)
+    near = "" if name in catalogue.DATACENTERS else names.nearest(name.lower(), catalogue.DATACENTERS)
     if name in catalogue.CLOSED_DATACENTERS:
         yield Problem(key=key, value=show(name), text="is closed; choose another datacenter")
     elif name in catalogue.CLOSING_DATACENTERS:

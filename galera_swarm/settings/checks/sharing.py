@@ -25,17 +25,16 @@ TAKEN_PORTS = {
 }
 
 
-def _ports(config: StackConfig) -> dict[str, dict[str, int]]:
-    """Return the ports that each section opens on servers, by key.
+def _ports(config: StackConfig) -> Iterator[tuple[str, dict[str, int]]]:
+    """Yield each section with the ports that it opens on servers, by key.
 
     In a conflict, the later key is reported.
     """
     database = config.database
     groups = {f"database.groups[{at}].port": group.port for at, group in enumerate(database.groups)}
-    found = {"database": {"database.port": database.port, **groups}}
+    yield "database", {"database.port": database.port, **groups}
     for name, service in config.services.items():
-        found[name] = {f"{name}.{key}": port for key, port in service.in_use(*service.PORTS).items()}
-    return found
+        yield name, {f"{name}.{key}": port for key, port in service.in_use(*service.PORTS).items()}
 
 
 #: The keys that `member_services` reads.
@@ -55,11 +54,13 @@ def _ports_of(section: str) -> Check:
     """Return the check that compares one section's ports with those of the sections before it."""
 
     def find(context: Context) -> Iterator[Problem]:
+        if section in _SERVICES and not context.config.services[section].enabled:
+            return
         taken = {
             **TAKEN_PORTS,
             context.config.swarm.data_path_port: "the overlay networks (swarm.dataPathPort)",
         }
-        for owner, ports in _ports(context.config).items():
+        for owner, ports in _ports(context.config):
             for key, port in ports.items():
                 if owner == section and port in taken:
                     text = f"is the port of {taken[port]}; choose another one"

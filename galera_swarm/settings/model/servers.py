@@ -134,6 +134,9 @@ class Server:
         return None if flavor is None else flavor.memory_mb
 
 
+_NO_OVERRIDE = ServerOverride()
+
+
 class Servers(Section):
     """The servers: how many, where, how large."""
 
@@ -280,7 +283,7 @@ class Servers(Section):
         )
 
     def _expand(self, index: int, name: str) -> Server:
-        own = self.overrides.get(name, ServerOverride())
+        own = self.overrides.get(name, _NO_OVERRIDE)
         flavor, cpus, memory_mb = self._size(own)
         image = own.image or (None if own.os else self.image)
         local_disk = self.local_disk if own.local_disk is None else own.local_disk
