@@ -9,6 +9,7 @@ import base64
 import hashlib
 import hmac
 from dataclasses import dataclass
+from functools import cache
 from typing import cast
 
 import pulumi
@@ -49,7 +50,7 @@ class SwarmFile(pulumi.ComponentResource):
         self.path, self.mode, self.owner = args.path, args.mode, args.owner
         self.is_secret = args.salt is not None
         content = _without_dependencies(pulumi.Output.from_input(args.content))
-        data = content.apply(lambda text: base64.b64encode(text.encode()).decode())
+        data = content.apply(_encoded)
         # Explicit, because the provider would otherwise delete a resource with a fixed name before replacing
         # it.
         child = pulumi.ResourceOptions(parent=self, delete_before_replace=False)
@@ -82,6 +83,12 @@ def _without_dependencies(content: pulumi.Output[str]) -> pulumi.Output[str]:
     return pulumi.Output(set(), start(value()), start(content.is_known()), start(content.is_secret()))
 
 
+@cache
+def _encoded(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
+
+
+@cache
 def _named(name: str, text: str, salt: str) -> str:
     """Return the name with a digest of the content.
 

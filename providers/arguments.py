@@ -54,8 +54,10 @@ class ResourceOf[Args](Resource):
 
 def _plain(value: Any) -> Any:
     """Converts mappings and sequences, recursively, to the dicts and lists that Pulumi serialises."""
+    if value is None or isinstance(value, (str, int, pulumi.Output)):
+        return value
     if isinstance(value, Mapping):
         return {key: _plain(item) for key, item in value.items()}
-    if isinstance(value, Sequence) and not isinstance(value, str):
+    if isinstance(value, Sequence):
         return [_plain(item) for item in value]
     return value

@@ -124,10 +124,10 @@ def without_provider(props: Mapping[str, Any]) -> dict[str, Any]:
 
 def holds_unknown(value: Any) -> bool:
     """Return whether a value, or anything inside it, is not known before the deployment runs."""
+    if isinstance(value, (list, tuple)):
+        return any(map(holds_unknown, value))
     if isinstance(value, Mapping):
-        return any(holds_unknown(item) for item in value.values())
-    if isinstance(value, list | tuple):
-        return any(holds_unknown(item) for item in value)
+        return any(map(holds_unknown, value.values()))
     return is_unknown(value)
 
 
@@ -136,13 +136,13 @@ def changed(old: Any, new: Any) -> bool:
 
     Unknown parts count as equal, 1 equals 1.0, and a missing key equals None, because Pulumi drops None.
     """
-    if is_unknown(old) or is_unknown(new):
+    if old == new or is_unknown(old) or is_unknown(new):
         return False
     if isinstance(old, Mapping) and isinstance(new, Mapping):
         return any(changed(old.get(key), new.get(key)) for key in {*old, *new})
     if _is_sequence(old) and _is_sequence(new):
         return len(old) != len(new) or any(changed(a, b) for a, b in zip(old, new, strict=True))
-    return bool(old != new)
+    return True
 
 
 def whole(props: Mapping[str, Any], key: str, default: int | None = None) -> int:

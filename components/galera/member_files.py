@@ -1,5 +1,6 @@
 """The files in a member's container, in both modes: scripts, the user's my.cnf and passwords."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -110,7 +111,8 @@ def supervisor_texts() -> dict[str, str]:
     return {name: without_comments(name, text) for name, text in own.items()}
 
 
-def member_bundles() -> dict[str, SwarmFileArgs]:
+@cache
+def member_bundles() -> Mapping[str, SwarmFileArgs]:
     """Return the two files that unpack a member's program into INSIDE, by the ends of their names."""
     own = {name: text for name, text in (script_texts() | supervisor_texts()).items() if name != TRIAL}
     program = bundle(own, into=INSIDE, start="entrypoint", first=_LIBRARY)

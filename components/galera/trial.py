@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Sequence
+from functools import cache
 
 import pulumi
 
@@ -57,6 +58,7 @@ def tried(
     )
 
 
+@cache
 def trial_scripts() -> str:
     """Return the bundle that runs the validation inside the image (services/supervisor/trial.py)."""
     texts = {name: text for name, text in supervisor_texts().items() if _NEEDED.fullmatch(name)}
