@@ -24,7 +24,7 @@ from tests.unit.components.fake_wire import Request, Secret, decoded, encoded, m
 from tests.unit.components.fake_world import World
 
 
-@dataclass(frozen=True, kw_only=True)
+@dataclass(kw_only=True)
 class Registration(Request):
     """A resource, and what the engine made of it.
 
@@ -197,14 +197,17 @@ class FakeEngine(mocks.MockMonitor):
             )
             for hook in request.before_update:
                 self.hooks[hook](hook_args)
-        secrets = {**dict.fromkeys(request.secret_outputs, Secret(None)), **inputs}
-        outputs, id_ = self._outcome(request, checked, prior, operation)
+        if prior and operation == "same":
+            outputs, id_ = prior.outputs, prior.id
+        else:
+            outputs, id_ = self._outcome(request, checked, prior, operation)
+            outputs = marked(outputs, dict.fromkeys(request.secret_outputs, Secret(None)) | inputs)
         edges = (request.dependencies | {request.parent, request.provider}) - {""}
         return Registration(
             **vars(request) | {"dependencies": edges},
             urn=urn,
             checked=checked,
-            outputs=marked(outputs, secrets),
+            outputs=outputs,
             id=id_,
             operation=operation,
             provider_instance=provider,
@@ -219,8 +222,6 @@ class FakeEngine(mocks.MockMonitor):
         """
         if not request.custom:
             return {}, ""
-        if operation == "same" and prior is not None:
-            return opened(prior.outputs), prior.id
         id_, invented = self.world.made(request.type, request.name, checked)
         if not self.preview:
             # Replaced is another one: also where this world would call it by the same id.

@@ -12,12 +12,10 @@ from unittest import mock
 
 import pulumi
 from pulumi.output import _OutputData
-from pulumi.runtime import rpc
 
 from tests.unit.components.fake_wire import PLAIN
 
 _from_input = pulumi.Output.from_input
-_serialize_property = rpc.serialize_property
 
 
 @contextmanager
@@ -26,7 +24,6 @@ def in_place() -> Iterator[None]:
     with (
         mock.patch.object(pulumi.Output, "from_input", _output_of),
         mock.patch.object(pulumi.Output, "all", _all),
-        mock.patch.object(rpc, "serialize_property", _serialized),
     ):
         yield
 
@@ -84,9 +81,3 @@ def _all(*listed: Any, **named: Any) -> pulumi.Output[Any]:
         )
 
     return pulumi.Output._from_data(gathered())
-
-
-async def _serialized(value: Any, *how: Any, **more: Any) -> Any:
-    if type(value) in PLAIN and not more:
-        return value
-    return await _serialize_property(value, *how, **more)

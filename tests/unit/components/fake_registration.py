@@ -19,11 +19,10 @@ from pulumi.runtime import _depends_on, resource, rpc
 from pulumi.runtime.settings import _get_rpc_manager, get_root_resource
 
 from galera_swarm.settings import deployed
-from tests.unit.components.fake_wire import PLAIN, Request, Secret, received, sent
+from tests.unit.components.fake_wire import PLAIN, Request, Secret, received
 
 _wire_names = cache(_types.resource_py_to_pulumi_names)
 _output_types = cache(_types.resource_types)
-_input_types = cache(_types.input_type_types)
 _input_names = cache(_types.input_type_py_to_pulumi_names)
 
 
@@ -121,38 +120,37 @@ class _Declared:
 
     async def _send_inputs(self) -> dict[str, frozenset[str]]:
         """Fill `inputs`, and return the URNs that each came from."""
-        names, types = (_input_names(self.typ), _input_types(self.typ)) if self.typ else ({}, {})
+        names = _input_names(self.typ) if self.typ else {}
         sources = {}
         for key, value in self.properties.items():
-            name = names.get(key, key)
             origins: set[pulumi.Resource] = set()
-            if value is not None and (item := await _sent(value, origins, types.get(name))) is not None:
+            if value is not None and (item := await _sent(value, origins)) is not None:
+                name = names.get(key, key)
                 self.inputs[name] = item
                 sources[name] = await _urns(origins) if origins else frozenset()
         return sources
 
 
-async def _sent(value: Any, origins: set[pulumi.Resource], typ: Any = None) -> Any:
+async def _sent(value: Any, origins: set[pulumi.Resource]) -> Any:
     """Return a value as the engine gets it, and add the resources that it came from to `origins`."""
-    kind = type(value)
-    if kind in PLAIN:
-        return float(value) if kind is int else value
+    if isinstance(value, str):
+        return str.__str__(value)
+    if type(value) in PLAIN:
+        return float(value) if type(value) is int else value
     if isinstance(value, pulumi.Output):
         data = await value._data
         origins |= data.resources
-        item = await _sent(data.value, origins, typ) if data.is_known else rpc.UNKNOWN
+        item = await _sent(data.value, origins) if data.is_known else rpc.UNKNOWN
         return Secret(item) if data.is_secret else item
-    if kind is list and typ is None:
+    if isinstance(value, (list, tuple)):
         return [each if type(each) is str else await _sent(each, origins) for each in value]
-    if kind is dict and typ is None and all(type(key) is str for key in value):
-        items = {
-            key: each if type(each) is str else await _sent(each, origins) for key, each in value.items()
-        }
-        return {key: each for key, each in items.items() if each is not None}
-    found: list[pulumi.Resource] = []
-    serialized = await rpc.serialize_property(value, found, None, None, None, typ)
-    origins.update(found)
-    return sent(serialized)
+    # A plugin's arguments hold only what was set. Anything else that is not a mapping fails here.
+    names, given = ({}, value) if isinstance(value, dict) else (_input_names(type(value)), vars(value))
+    return {
+        names.get(key, key): item
+        for key, each in given.items()
+        if (item := each if type(each) is str else await _sent(each, origins)) is not None
+    }
 
 
 async def _awaited(options: pulumi.ResourceOptions) -> Iterable[pulumi.Resource]:

@@ -18,7 +18,7 @@ from typing import Any, NoReturn, Protocol
 from unittest import mock
 
 import pulumi
-from pulumi import _types, output, resource_hooks
+from pulumi import output, resource_hooks
 from pulumi.dynamic import ResourceProvider, dynamic
 from pulumi.dynamic.dynamic import serialize_provider
 from pulumi.runtime import mocks, resource, rpc, stack
@@ -149,7 +149,6 @@ def shortened(monitor: Monitor, outstanding: set[asyncio.Future[Any]]) -> Iterat
         outstanding.discard(made._data)
 
     with (
-        mock.patch.object(_types, "unwrap_type", _unwrapped),
         mock.patch.object(pulumi.Output, "_track", track),
         mock.patch.object(pulumi.Output, "_untrack", untrack),
         mock.patch.object(pulumi.ResourceOptions, "_copy", _copied),
@@ -172,9 +171,6 @@ def _all_is_known() -> Iterator[None]:
 
 def _contains_none(_value: Any) -> bool:
     return False
-
-
-_unwrapped = cache(_types.unwrap_type)
 
 
 def _copied(options: pulumi.ResourceOptions) -> pulumi.ResourceOptions:

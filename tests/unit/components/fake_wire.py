@@ -24,7 +24,7 @@ class Secret:
     value: Any
 
 
-@dataclass(frozen=True, kw_only=True)
+@dataclass(kw_only=True)
 class Request:
     """One resource as the program declared it.
 
@@ -79,19 +79,6 @@ def opened(value: Any) -> Any:
     if isinstance(value, list):
         return [item if type(item) in PLAIN else opened(item) for item in value]
     return opened(value.value) if isinstance(value, Secret) else value
-
-
-def sent(value: Any) -> Any:
-    """Return what `decoded` would make of a value that the SDK has serialized."""
-    if isinstance(value, dict):
-        if value.get(_SIGNATURE) == _SECRET_SIGNATURE:
-            return Secret(sent(value["value"]))
-        return {key: sent(item) for key, item in value.items() if item is not None}
-    if isinstance(value, list):
-        return [sent(item) for item in value]
-    if isinstance(value, str):
-        return str.__str__(value)
-    return value if value is None or isinstance(value, bool) else float(value)
 
 
 def received(value: Any, *, keep_unknowns: bool) -> tuple[Any, bool]:

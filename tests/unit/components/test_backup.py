@@ -279,11 +279,16 @@ def test_the_agent_gets_both_bundles_of_the_members(on: FakeEngine) -> None:
     assert all({"/opt/galera-swarm.sh", "/opt/galera-swarm-library.sh"} <= paths for paths in of_agents)
 
 
-def test_only_in_a_new_stack_the_tools_and_repository_do_not_wait_for_the_members(stacks: Stacks) -> None:
-    changes = {"backup.enabled": True}
-    new = again(stacks, None, changes)
+@pytest.fixture(scope="module")
+def new(stacks: Stacks) -> FakeEngine:
+    return again(stacks, None, {"backup.enabled": True})
+
+
+def test_only_in_a_new_stack_the_tools_and_repository_do_not_wait_for_the_members(
+    stacks: Stacks, new: FakeEngine
+) -> None:
     early = {"backup-store", "backup-mirror", *(f"backup-tools-db-{number}" for number in (1, 2, 3))}
-    for engine, expected in ((new, early), (again(stacks, new, changes), set())):
+    for engine, expected in ((new, early), (again(stacks, new, {"backup.enabled": True}), set())):
         last = engine[SYNCED, "galera-3-synced"].urn
         parts = [
             resource for resource in engine.of_type(SERVICE, TOOLS) if resource.name.startswith("backup")
@@ -291,10 +296,9 @@ def test_only_in_a_new_stack_the_tools_and_repository_do_not_wait_for_the_member
         assert {resource.name for resource in parts if last not in engine.before(resource)} == expected
 
 
-def test_agents_start_only_once_the_directory_is_served(stacks: Stacks) -> None:
-    engine = again(stacks, None, {"backup.enabled": True})
+def test_agents_start_only_once_the_directory_is_served(new: FakeEngine) -> None:
     for number in (1, 2, 3):
-        before = engine.before(engine[SERVICE, f"backup-{number}"])
+        before = new.before(new[SERVICE, f"backup-{number}"])
         assert any(urn.endswith("::backup-store-running") for urn in before)
 
 

@@ -13,8 +13,7 @@ from tests.unit.components.fake_engine import FakeEngine, run
 from tests.unit.components.stacks import CONFIG, ROOT, SERVICE, Stacks, touched
 from tests.unit.settings.config import NUMBERS, THREE, WAN_ENVIRONMENT, spoil
 
-ONE: dict[str, Any] = {"loadBalancer.enabled": True}
-SEVERAL = {**ONE, "servers.datacenter": None, "servers.datacenters": THREE}
+SEVERAL: dict[str, Any] = {"servers.datacenter": None, "servers.datacenters": THREE}
 HOMOGENEOUS = {**SEVERAL, "database.mode": "homogeneous", "etcd.enabled": True}
 ALL = {f"{kind}-{n}" for kind in ("galera", "load-balancer") for n in (1, 2, 3)}
 
@@ -43,7 +42,7 @@ def again(stacks: Stacks, before: FakeEngine, changes: Mapping[str, Any]) -> tup
 
 
 def test_members_and_load_balancers_get_their_servers_segment(stacks: Stacks) -> None:
-    engine, plain = stacks.deployed(SEVERAL), stacks.deployed(ONE)
+    engine, plain = stacks.deployed(SEVERAL), stacks.first()
     for n, name in enumerate(THREE, 1):
         segment = {"GALERA_SEGMENT": str(NUMBERS[name])}
         assert environment(engine, f"galera-{n}") == environment(plain, f"galera-{n}") | segment | {
@@ -53,7 +52,7 @@ def test_members_and_load_balancers_get_their_servers_segment(stacks: Stacks) ->
 
 
 def test_one_datacenter_gets_none_of_it(stacks: Stacks) -> None:
-    engine = stacks.deployed(ONE)
+    engine = stacks.first()
     for service in ALL:
         assert "GALERA_SEGMENT" not in environment(engine, service)
         assert "send_window" not in environment(engine, service).get("GALERA_PROVIDER_OPTIONS", "")
@@ -105,7 +104,7 @@ def test_members_without_segments_wait_as_long_for_a_silent_peer(stacks: Stacks)
 def test_growth_into_a_second_datacenter_restarts_nothing_and_warns_only_of_fast_detection(
     stacks: Stacks, detection: str
 ) -> None:
-    one = {**ONE, "database.failureDetection": detection}
+    one = {"database.failureDetection": detection}
     more = {**one, "servers.count": 4, "servers.overrides": {"db-4": {"datacenter": "mon01"}}}
     after, warned = again(stacks, stacks.deployed(one), more)
     assert restarted(after) == set()

@@ -20,9 +20,18 @@ from components.public import (
 )
 from components.safeguards import OWN_TYPES
 from galera_swarm.settings.deployed import deployed_resources
-from tests.unit.components.all_services import EVERYTHING
 from tests.unit.components.fake_engine import FakeEngine, opened, run
-from tests.unit.components.stacks import COMMAND, GUEST, IMAGE, SERVICE, SYNCED, USER, Stacks, touched
+from tests.unit.components.stacks import (
+    COMMAND,
+    EVERYTHING,
+    GUEST,
+    IMAGE,
+    SERVICE,
+    SYNCED,
+    USER,
+    Stacks,
+    touched,
+)
 from tests.unit.settings.config import NO_BALANCER
 
 Own = Callable[[Deployment], object]

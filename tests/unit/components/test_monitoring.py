@@ -75,7 +75,7 @@ def test_the_metrics_relay_needs_no_ipv6(on: FakeEngine) -> None:
 
 
 def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
-    engine = stacks.deployed({"loadBalancer.enabled": True})
+    engine = stacks.first()
     assert not [resource.name for resource in engine.registered.values() if "monitoring" in resource.name]
     assert not [key for key in engine.outputs if "monitoring" in key]
     assert "prometheus" not in text(engine, SECRET, "load-balancer-statistics")

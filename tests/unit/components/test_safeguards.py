@@ -17,10 +17,9 @@ from galera_swarm.settings.changes import RECORD
 from providers import forced_replacement
 from providers.destroy_guard import PASSWORDS_STORED, DestroyGuardProvider, DestroyRefusedError
 from providers.forced_replacement import DEPLOYED_AS
-from tests.unit.components.all_services import EVERYTHING
 from tests.unit.components.fake_engine import opened, run
 from tests.unit.components.redeploy import BUCKET, S3, again
-from tests.unit.components.stacks import GUEST, ROOT, Stacks, touched
+from tests.unit.components.stacks import EVERYTHING, GUEST, ROOT, Stacks, touched
 
 GUARD = "pulumi-python:dynamic/stack:DestroyGuard", "destroy-guard"
 REPLACEABLE = ("HostKeyProvider", "PinnedImageProvider", "CertificateProvider")

@@ -53,7 +53,7 @@ SPARING: tuple[dict[str, Any], ...] = (
 class TestGrowth:
     """From three servers to five, and back."""
 
-    @pytest.fixture(scope="class")
+    @pytest.fixture
     def grown(self, stacks: Stacks) -> FakeEngine:
         return stacks.deployed({"servers.count": 5}, previous=stacks.first(3))
 

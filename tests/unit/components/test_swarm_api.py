@@ -13,6 +13,7 @@ from components.swarm_api import RECORD, check_environment
 from tests.unit.components.fake_engine import FakeEngine, Registration
 from tests.unit.components.stacks import Stacks
 
+ONE = {"servers.count": 1}
 PROVIDER = "pulumi:providers:docker"
 EMPTY = {"context", "certPath", "caMaterial", "certMaterial", "keyMaterial"}
 
@@ -29,7 +30,7 @@ def operation(engine: FakeEngine) -> str:
 def from_before(tmp_path: Path) -> tuple[Stacks, FakeEngine]:
     """Return a stack whose provider was created with fewer inputs than today's."""
     stacks = Stacks(tmp_path)
-    engine = stacks.first(3)
+    engine = stacks.first(1)
     del engine.shown[""][RECORD]
     inputs = provider(engine)
     options = json.loads(inputs.checked["sshOpts"])
@@ -51,7 +52,7 @@ def test_a_new_stack_takes_nothing_from_shell_and_home(stacks: Stacks) -> None:
 
 def test_a_stack_from_before_keeps_its_provider(from_before: tuple[Stacks, FakeEngine]) -> None:
     stacks, before = from_before
-    again = stacks.deployed(previous=before)
+    again = stacks.deployed(ONE, previous=before)
     assert operation(again) == "same"
     assert RECORD not in again.outputs
 
@@ -62,11 +63,11 @@ def test_a_shell_that_names_another_engine_is_overruled_once_and_for_all(
 ) -> None:
     stacks, before = from_before
     monkeypatch.setenv(name, "elsewhere")
-    overruled = stacks.deployed(previous=before)
+    overruled = stacks.deployed(ONE, previous=before)
     assert {what for what, how in overruled.operations.items() if how != "same"} == {f"{PROVIDER} docker"}
     assert operation(overruled) == "update"
     monkeypatch.delenv(name)
-    assert operation(stacks.deployed(previous=overruled)) == "same"
+    assert operation(stacks.deployed(ONE, previous=overruled)) == "same"
 
 
 @pytest.fixture

@@ -7,8 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.components.all_services import EVERYTHING
-from tests.unit.components.stacks import Stacks
+from tests.unit.components.stacks import EVERYTHING, Stacks
 
 PAGE = (Path(__file__).resolve().parents[3] / "docs/reference/outputs.md").read_text()
 

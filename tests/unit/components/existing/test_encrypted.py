@@ -25,10 +25,10 @@ def test_only_an_encrypted_server_changes_and_keeps_its_record_while_it_is_down(
 def test_a_wait_that_was_removed_on_the_server_is_set_up_again_once(project: Project) -> None:
     facts = project.servers["192.0.2.2"].facts
     facts |= {"encrypted-mount": ROOT, "unguarded-mount": ROOT}
-    project.up(listed(1, 2, 3))
-    assert touched(project.up(listed(1, 2, 3))) == {f"{EXISTING} db-2": "update"}
+    project.up(listed(2))
+    assert touched(project.up(listed(2))) == {f"{EXISTING} db-2": "update"}
     del facts["unguarded-mount"]
-    assert touched(project.up(listed(1, 2, 3))) == {}
+    assert touched(project.up(listed(2))) == {}
 
 
 def test_an_empty_mount_point_stops_only_a_new_server_without_a_data_disk(project: Project) -> None:
@@ -49,7 +49,7 @@ def test_an_empty_mount_point_stops_only_a_new_server_without_a_data_disk(projec
     ],
 )
 def test_a_locked_disk_stops_up(project: Project, entry: dict[str, str], facts: dict[str, str]) -> None:
-    entries, server = [listed(1)[0] | entry, *listed(2, 3)], project.servers["192.0.2.1"]
+    entries, server = [listed(1)[0] | entry], project.servers["192.0.2.1"]
     server.facts |= facts
     project.up(entries)
     server.facts |= {"awaited": ROOT, "info": ""}

@@ -27,7 +27,7 @@ def test_both_ports_are_filtered_before_they_move(
     project: Project, before: dict[str, Any], after: dict[str, Any]
 ) -> None:
     servers = listed(1, 2, 3, 4)
-    project.up(servers, **before)
+    project.running(servers, **before)
     engine = project.up(servers, **after)
     for number, service in ((1, "galera-1"), (3, "galera-3"), (4, "load-balancer-4")):
         assert filtered(engine, f"db-{number}") >= {"3306", "13306"}
@@ -37,7 +37,7 @@ def test_both_ports_are_filtered_before_they_move(
 
 def test_without_load_balancers_only_a_published_port_is_filtered(project: Project) -> None:
     servers = listed(1, 2, 3, 4)
-    assert filtered(project.up(servers, **NO_BALANCER), "db-1") == {"3306"}
+    assert filtered(project.running(servers, **NO_BALANCER), "db-1") == {"3306"}
     interrupted = project.up(servers, **ONE)
     interrupted.registered = {
         urn: resource for urn, resource in interrupted.registered.items() if "LoadBalancer" not in urn

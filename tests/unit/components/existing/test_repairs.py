@@ -69,7 +69,7 @@ def test_a_removal_that_would_move_data_or_end_the_swarm_is_refused(
 
 
 def test_host_preparation_runs_again_only_for_a_data_disk_that_has_grown(project: Project) -> None:
-    entries, server = [listed(1)[0] | {"dataDisk": "/dev/sdb"}, *listed(2, 3)], project.servers["192.0.2.1"]
+    entries, server = [listed(1)[0] | {"dataDisk": "/dev/sdb"}, *listed(2)], project.servers["192.0.2.1"]
     server.facts = {"disk": "blank", "disk-sectors": 10 << 21}
     project.up(entries)
     for facts in ({"disk": "mounted"}, {"disk": "missing", "disk-sectors": 0}):

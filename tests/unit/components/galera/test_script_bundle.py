@@ -88,6 +88,6 @@ def test_an_agent_loses_only_its_docstrings_and_keeps_its_line_numbers(agent: st
         for node in ast.walk(expected):
             if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef) and ast.get_docstring(node):
                 node.body[0].value.value = ""
-        assert ast.dump(bundled) == ast.dump(expected), path
+        assert ast.compare(bundled, expected), path
         lines = [[getattr(node, "lineno", 0) for node in ast.walk(tree)] for tree in (bundled, expected)]
         assert lines[0] == lines[1], path

@@ -22,24 +22,12 @@ def parsed(text: str) -> str:
     return subprocess.run(["bash"], input=text, capture_output=True, text=True, check=True).stdout
 
 
-def parsed_python(text: str) -> str:
-    """Return the program as Python understands it, with empty docstrings."""
-    tree = ast.parse(text)
-    for node in ast.walk(tree):
-        if (
-            isinstance(node, ast.Expr)
-            and isinstance(node.value, ast.Constant)
-            and isinstance(node.value.value, str)
-        ):
-            node.value = ast.Constant("")
-    return ast.dump(tree)
-
-
 def test_shipped_python_keeps_its_meaning() -> None:
     installed = Path(pymysql.__file__).parents[1]
     for root, texts in ((SERVICES.parents[1], supervisor_texts()), (installed, pymysql_texts())):
         for name in (name for name in texts if name.endswith(".py")):
-            assert parsed_python(texts[name]) == parsed_python((root / name).read_text()), name
+            both = (texts[name], (root / name).read_text())
+            assert ast.compare(*(ast.parse(text, optimize=2) for text in both)), name  # without docstrings
 
 
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda path: str(path.relative_to(SERVICES)))

@@ -13,13 +13,12 @@ from tests.unit.components.stacks import CONFIG, GUEST, NODE, SECRET, SERVICE, S
 from tests.unit.settings.config import NO_BALANCER
 
 READINESS_CHECK = "pulumi-python:dynamic/load-balancer:ServingBalancer"
-ON = {"loadBalancer": {"enabled": True}}
 ALL = {"database.writers": "all"}
 
 
 @pytest.fixture(scope="module")
 def on(stacks: Stacks) -> FakeEngine:
-    return stacks.deployed(ON)
+    return stacks.first()
 
 
 def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
@@ -63,7 +62,7 @@ def test_several_writers_are_the_same_with_and_without_it(stacks: Stacks) -> Non
 
 
 def test_growth_of_the_cluster_touches_no_load_balancer(stacks: Stacks, on: FakeEngine) -> None:
-    grown = stacks.deployed({**ON, "servers.count": 7, "database.members": 7}, previous=on)
+    grown = stacks.deployed({"servers.count": 7, "database.members": 7}, previous=on)
     for service in numbered(on, SERVICE, "load-balancer-#"):
         assert grown.registered[service.urn].operation == "same", service.name
     assert grown[SERVICE, "load-balancer-7"].operation == "create"
@@ -95,7 +94,7 @@ def test_by_default_a_client_host_reads_from_one_member(
 
 
 def test_a_server_without_a_member_has_one_too(stacks: Stacks) -> None:
-    engine = stacks.deployed({**ON, "servers.count": 4, "database.members": 3})
+    engine = stacks.deployed({"servers.count": 4, "database.members": 3})
     fourth = engine[SERVICE, "load-balancer-4"]
     assert {engine[NODE, "swarm-db-4"].urn, engine[GUEST, "db-4"].urn} <= engine.before(fourth)
 

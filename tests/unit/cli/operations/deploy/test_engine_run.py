@@ -13,8 +13,7 @@ from galera_swarm.cli.operations.deploy.engine_run import EngineStack
 from galera_swarm.workstation import environment, run_command
 from galera_swarm.workstation.errors import ToolError
 from providers.swarm import silence
-from tests.unit.components.all_services import EVERYTHING
-from tests.unit.components.stacks import GUARD, Stacks
+from tests.unit.components.stacks import EVERYTHING, GUARD, Stacks
 
 
 @pytest.fixture
