@@ -14,7 +14,7 @@ EXCEPTIONS = {"tests/e2e/galera_service/test_percona.py": ["test_member", "test_
 
 def imported_tests(source: str) -> list[str]:
     """Return the test modules and test functions that a module's source imports."""
-    if not re.search(r"(from|import) [\w.]*\btest_|^\s+test_\w+,$|, test_", source, re.MULTILINE):
+    if not re.search(r"test_(?<=[ .]test_)(?<!def test_)\w++(?!\.py)", source):
         return []  # parsing every file would take much longer
     imports = [node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Import | ast.ImportFrom)]
     return sorted({name for node in imports for name in re.findall(r"\btest_\w+", ast.unparse(node))})

@@ -75,7 +75,8 @@ class Journal:
             print(json.dumps(asdict(result)), file=file)
 
     def of(self, pair: tuple[str, str]) -> list[Result]:
-        return [result for result in self.results if tuple(result.name.split(":")[:2]) == pair]
+        start = ":".join((*pair, ""))
+        return [result for result in self.results if result.name.startswith(start)]
 
     def open_pairs(self) -> list[tuple[str, str]]:
         return [pair for pair in PAIRS if not any(result.hit for result in self.of(pair))]

@@ -1,5 +1,6 @@
 """The selection of modules from a history."""
 
+import math
 import os
 import subprocess
 from collections.abc import Sequence
@@ -91,15 +92,12 @@ def test_a_changed_test_runs() -> None:
     assert names(choose([Commit(0, {"tests/e2e/services/test_etcd.py": 3})]).changed) == ["services/etcd"]
 
 
-@pytest.mark.parametrize("turns_per_landing", [1, 2, 3])
-def test_the_rotation_reaches_every_module_though_each_landing_changes_everything(
-    turns_per_landing: int,
-) -> None:
+def test_the_rotation_reaches_every_module_though_each_landing_changes_everything() -> None:
+    assert math.gcd(SHIFTS, 2 * 3) == 1, "otherwise landings of two or three days each skip some shifts"
     commits: list[Commit] = []
     reached: set[Module] = set()
     for _ in range(SHIFTS):
-        for _ in range(turns_per_landing):
-            commits.append(Commit(len(commits) * 24 * HOUR, EVERYTHING))
+        commits.append(Commit(len(commits) * 24 * HOUR, EVERYTHING))
         plan = choose(commits)
         assert plan.changed
         reached.update(plan.due)

@@ -4,8 +4,6 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-import pytest
-
 from galera_swarm.launcher.carried import CARRIED
 from galera_swarm.settings import reference, schema
 from tests.unit.docs.pages import PAGES, ROOT, anchors, name_of
@@ -30,6 +28,9 @@ def code_of(page: Path) -> Iterator[str]:
             yield from _CODE.findall(line)
 
 
+CODE = [(name_of(page), code) for page in PAGES for code in code_of(page)]
+
+
 def test_the_configuration_reference_is_fresh() -> None:
     text = (ROOT / "docs/reference/configuration.md").read_text()
     head, _, made = text.partition(f"{REFERENCE_HEAD}\n")
@@ -38,10 +39,13 @@ def test_the_configuration_reference_is_fresh() -> None:
     assert fresh == reference.markdown().strip(), "run make docs"
 
 
-@pytest.mark.parametrize("page", PAGES, ids=name_of)
-def test_links_lead_to_files_of_the_repository(page: Path) -> None:
-    targets = [target for target in _LINK.findall(page.read_text()) if "://" not in target]
-    missing = [target for target in targets if not (page.parent / target).exists()]
+def test_links_lead_to_files_of_the_repository() -> None:
+    missing = [
+        f"{name_of(page)}: {target}"
+        for page in PAGES
+        for target in _LINK.findall(page.read_text())
+        if "://" not in target and not (page.parent / target).exists()
+    ]
     assert missing == []
 
 
@@ -66,28 +70,20 @@ def test_links_lead_to_headings_that_exist() -> None:
     assert missing == []
 
 
-@pytest.mark.parametrize("page", PAGES, ids=name_of)
-def test_make_targets_exist(page: Path) -> None:
+def test_make_targets_exist() -> None:
     known = set(re.findall(r"^([a-z][a-z0-9-]*):", (ROOT / "Makefile").read_text(), re.MULTILINE))
-    named = {target for code in code_of(page) for target in _MAKE.findall(code)}
-    assert named - known == set()
+    assert [(page, code) for page, code in CODE if not known.issuperset(_MAKE.findall(code))] == []
 
 
-@pytest.mark.parametrize("page", PAGES, ids=name_of)
-def test_no_certificate_is_an_argument(page: Path) -> None:
+def test_no_certificate_is_an_argument() -> None:
     """It begins with a dash, and is taken for an option."""
-    assert [code for code in code_of(page) if re.search(r"config set .*\$\(cat \S+\.pem", code)] == []
+    assert [(page, code) for page, code in CODE if re.search(r"config set .*\$\(cat \S+\.pem", code)] == []
 
 
 def test_keys_named_in_the_pages_exist() -> None:
     known = {".".join(key.path).replace(".[]", "[]") for key in schema.all_keys()}
     sections = {path.split(".")[0] for path in known}
     key = re.compile(rf"\b(?:{'|'.join(sections)})(?:\.[a-z][A-Za-z]*(?:\[\])?)+$")
-    named = {
-        code.split(":")[0].replace("[0]", "[]")
-        for page in PAGES
-        for code in code_of(page)
-        if key.match(code.split(":")[0].replace("[0]", "[]"))
-    }
+    named = {name for _, code in CODE if key.match(name := code.split(":")[0].replace("[0]", "[]"))}
     assert named, "the pages name no key at all"
     assert {name for name in named if name not in known} == set()

@@ -2,6 +2,7 @@
 
 import ast
 import re
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -32,23 +33,31 @@ FOREIGN = {
 VALUE = re.compile(r"…|\b[A-Z]\b|\b[a-z]+-\d\b|\d+(?:\.\d+)?|[^\s…]*\.\w+|\b(?:up|paused)$")
 
 
+@cache
+def sources() -> dict[Path, str]:
+    files = (file for name in SOURCES.split() for file in (ROOT / name).rglob("*"))
+    code = (file for file in files if file.suffix in ("", ".py", ".sh") and file.is_file())
+    return {file: file.read_text(errors="ignore") for file in code}
+
+
+@cache
 def texts_in(file: Path) -> str:
-    text = file.read_text(errors="ignore")
     if file.suffix != ".py":
-        return text
-    constants = (node.value for node in ast.walk(ast.parse(text)) if isinstance(node, ast.Constant))
-    return "\n".join(value for value in constants if isinstance(value, str))
+        return sources()[file]
+    nodes = (node for node in ast.walk(ast.parse(sources()[file])) if isinstance(node, ast.Constant))
+    return "\n".join(node.value for node in nodes if isinstance(node.value, str))
 
 
-@pytest.fixture(scope="module")
-def printed() -> str:
-    files = (file for name in SOURCES.split() for file in (ROOT / name).rglob("*") if file.is_file())
-    return "\n".join(texts_in(file) for file in files if file.suffix in ("", ".py", ".sh"))
+def is_printed(phrase: str) -> bool:
+    """Only files with all its words are parsed. Their source may have it in a comment, or on two lines."""
+    words = sorted(re.findall(r"\w+", phrase), key=len, reverse=True)
+    files = [file for file, source in sources().items() if all(word in source for word in words)]
+    return any(phrase in texts_in(file) for file in sorted(files, key=lambda it: phrase not in sources()[it]))
 
 
 @pytest.mark.parametrize("page", sorted((ROOT / "docs" / "runbooks").glob("*.md")), ids=name_of)
-def test_quoted_errors_are_in_the_code(page: Path, printed: str) -> None:
+def test_quoted_errors_are_in_the_code(page: Path) -> None:
     first_cells = re.findall(r"^\|([^|]*)\|", page.read_text(), re.MULTILINE)
     quotations = {code for cell in first_cells for code in re.findall(r"`([^`]+)`", cell)} - FOREIGN
     phrases = {part.strip(" ,;:") for quotation in quotations for part in VALUE.split(quotation)}
-    assert sorted(phrase for phrase in phrases if " " in phrase and phrase not in printed) == []
+    assert sorted(phrase for phrase in phrases if " " in phrase and not is_printed(phrase)) == []

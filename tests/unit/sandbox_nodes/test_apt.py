@@ -115,7 +115,7 @@ def etc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     (tmp_path / "apt.conf.d").mkdir()
     (tmp_path / "apt.conf").write_text(
         f'Dir::Etc "{tmp_path}"; Dir::Etc::main "none"; Dir::Etc::parts "apt.conf.d";'
-        f' Dir::State::lists "{tmp_path}/lists";\n'
+        f' Dir::State::lists "{tmp_path}/lists"; Dir::State::status "/dev/null";\n'
     )
     monkeypatch.setenv("APT_CONFIG", str(tmp_path / "apt.conf"))
     return tmp_path
