@@ -160,11 +160,39 @@ def test_a_donor_that_cannot_report_the_end_of_its_transfer(lasting: Members) ->
     lasting.synced(1, 2, 3)
 
 
+def begin_sst(members: Members) -> tuple[int, str]:
+    """Start the third member. Return its donor, and the PID of the donor's script."""
+    members.start(3)
+    members.restart_on_failure(3)
+    eventually("an SST", lambda: "Waiting for SST streaming" in members.log(3))
+    find = "pgrep -P $(pidof mariadbd) -f wsrep_sst"
+    ((donor, script),) = ((n, pid) for n in (1, 2) if (pid := members.inside(n, find, check=False)))
+    return donor, script
+
+
+def test_a_transfer_whose_failure_is_reported_after_the_quorum_has_returned(slow: Members) -> None:
+    """Galera restores the joiner's role, but no longer knows whose transfer has failed.
+
+    This comes before the test that restarts the donor. A member that has joined during a change of view may
+    repeat its last report, a success, in place of this one (need_to_join in gcs.cpp).
+    """
+    donor, script = begin_sst(slow)
+    before = slow.log(donor).count("cancelling its state transfer")
+    slow.inside(donor, f"kill -STOP {script}")  # the server learns the outcome when this process ends
+    with cut_off(slow.name(3), "-p tcp --dport 4444"):
+        with cut_off(slow.name(2)), cut_off(slow.name(3)):
+            eventually("the abort", lambda: slow.log(donor).count("cancelling its state transfer") > before)
+        eventually("the joiner's return", lambda: "Restored state OPEN -> JOINER" in slow.log(3))
+        slow.inside(donor, f"kill -CONT {script}")
+        eventually("the report", lambda: "(left the group) failed" in slow.log(3), 30)
+        eventually("the joiner's restart", lambda: "joining again" in slow.log(3), 30)
+    slow.synced(1, 2, 3, seconds=300)
+    writes_pass(slow)
+
+
 def test_a_transfer_that_is_cancelled_while_no_member_has_a_quorum(slow: Members) -> None:
     """Galera restores both roles afterwards, and the joiner has not seen its connection end."""
-    slow.start(3)
-    slow.restart_on_failure(3)
-    eventually("an SST", lambda: "Waiting for SST streaming" in slow.log(3))
+    begin_sst(slow)
     before = slow.log(1) + slow.log(2)
 
     def donor_has_logged(text: str) -> bool:
@@ -179,22 +207,14 @@ def test_a_transfer_that_is_cancelled_while_no_member_has_a_quorum(slow: Members
     writes_pass(slow)
 
 
-def test_a_transfer_whose_failure_is_reported_after_the_quorum_has_returned(slow: Members) -> None:
-    """Galera restores the joiner's role, but no longer knows whose transfer has failed."""
-    slow.start(3)
-    slow.restart_on_failure(3)
-    eventually("an SST", lambda: "Waiting for SST streaming" in slow.log(3))
-    find = "pgrep -P $(pidof mariadbd) -f wsrep_sst"
-    ((donor, script),) = ((n, pid) for n in (1, 2) if (pid := slow.inside(n, find, check=False)))
-    before = slow.log(donor).count("cancelling its state transfer")
-    slow.inside(donor, f"kill -STOP {script}")  # the server learns the outcome when this process ends
-    with cut_off(slow.name(3), "-p tcp --dport 4444"):
-        with cut_off(slow.name(2)), cut_off(slow.name(3)):
-            eventually("the abort", lambda: slow.log(donor).count("cancelling its state transfer") > before)
-        eventually("the joiner's return", lambda: "Restored state OPEN -> JOINER" in slow.log(3))
-        slow.inside(donor, f"kill -CONT {script}")
-        eventually("the report", lambda: "(left the group) failed" in slow.log(3), 30)
-        eventually("the joiner's restart", lambda: "joining again" in slow.log(3), 30)
+@pytest.mark.long
+def test_a_joiner_gives_up_a_dead_stream_whose_failure_nobody_reports(slow: Members) -> None:
+    donor, script = begin_sst(slow)
+    eventually("the stream", lambda: bool(slow.inside(3, "find /var/lib/mysql/.sst -name 'ibdata1*'")))
+    slow.inside(donor, f"kill -STOP {script}")
+    with cut_off(slow.name(3), "-p tcp --dport 4444"), cut_off(slow.name(3), "-p tcp --sport 4444"):
+        eventually("the joiner's failure", lambda: "Connection timed out" in slow.log(3))
+        slow.inside(donor, f"kill -CONT {script}", check=False)
     slow.synced(1, 2, 3, seconds=300)
     writes_pass(slow)
 

@@ -54,9 +54,10 @@ class MariaDb(Flavor):
         *("performance_schema=ON", "wsrep_on=ON", "wsrep_sst_method=galera_swarm", "wsrep_sst_auth=mysql:"),
     )
     #: From 11.4 on, the donor's mariadb-backup would refuse its own server once the certificate has expired.
+    #: Without the keepalive, a joiner may wait forever on a stream that its donor gave up in a partition.
     transfer_options = (
         *("[mariabackup]", "loose-ssl-verify-server-cert=0"),
-        *("[sst]", "sst-syslog=-1", "sockopt=,pf=ip4,retry=120,interval=0.25"),
+        *("[sst]", "sst-syslog=-1", "sockopt=,pf=ip4,retry=120,interval=0.25,keepalive,keepidle=60"),
     )
 
     def default_options(self) -> list[str]:
