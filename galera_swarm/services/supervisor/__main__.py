@@ -56,7 +56,7 @@ async def supervise(parts: Parts) -> None:
     router = routing.start(parts)
     member = life.start(parts, drain=router.drains.drain_for_stop, stop=is_asked_to_stop.set)
     routing.follow_orders(parts, router, resync=member.operator.repair)
-    watch.start(parts, restart=member.process.restart)
+    watch.start(parts, restart=member.process.restart_donor)
 
     def await_stop() -> int | None:
         is_asked_to_stop.wait()

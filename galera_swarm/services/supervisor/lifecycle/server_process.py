@@ -21,7 +21,7 @@ _LOG_BYTES = 8 << 20
 #: By default, glibc learns to keep freed blocks of up to 32 MiB, so ending a session might free nothing
 #: (memory_guard.py).
 _MALLOC = {"MALLOC_MMAP_THRESHOLD_": str(4 << 20), "MALLOC_TRIM_THRESHOLD_": str(8 << 20)}
-_IDLE_SECONDS, _JOINER_SECONDS = 60, 3
+_IDLE_SECONDS, _JOINER_SECONDS, _DONOR_SECONDS = 60, 3, 10
 
 
 class LogCopy:
@@ -127,12 +127,13 @@ class ServerProcess:
             self._state.steps_down = True
             self.shut_down(has_exited, seconds if self.has_reached_primary() else 0)
 
-    def restart(self) -> None:
+    def restart_donor(self) -> None:
+        """A stuck donor's shutdown can hang, while the other members wait for its data."""
         has_exited = self._state.has_exited
         self._drain()
         if has_exited.is_set() and not self.is_stopping:  # The drain may have reached the next run.
             self._state.drain = Drain.NONE
-        self.stop_for_election(has_exited)
+        self.stop_for_election(has_exited, _DONOR_SECONDS)
 
     def stop_for_good(self) -> bool:
         """Return False if there is no server to wait for. A Primary member first drains its clients."""

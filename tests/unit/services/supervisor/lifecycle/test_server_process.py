@@ -46,6 +46,7 @@ def member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Supervis
     # Outside a container, the search for leftover SST scripts would find those of other programs.
     monkeypatch.setattr(programs, "parents", dict)
     monkeypatch.setattr(server_process, "_JOINER_SECONDS", 0.05)
+    monkeypatch.setattr(server_process, "_DONOR_SECONDS", 0.05)
     with ThreadPoolExecutor(2) as pool:
         yield (made := Supervised(tmp_path, pool))
         made.state.signal_server(SIGKILL)
@@ -102,6 +103,12 @@ def test_a_stop_drains_a_primary_member_first_unless_it_is_drained(
     assert member.state.reason.endswith("[v1 stopping]")
 
 
+def test_a_stuck_donor_whose_shutdown_hangs_is_killed_soon(member: Supervised) -> None:
+    status = member.start(IGNORES_TERM, is_primary=True)
+    member.pool.submit(member.process.restart_donor)
+    assert (status.result(20), member.drained_in, member.state.steps_down) == (KILLED, ["primary"], True)
+
+
 def test_a_drain_that_outlasts_its_server_leaves_the_next_one_alone(member: Supervised) -> None:
     def slow_drain() -> None:
         member.state.signal_server(SIGKILL)
@@ -112,7 +119,7 @@ def test_a_drain_that_outlasts_its_server_leaves_the_next_one_alone(member: Supe
 
     member.process = ServerProcess(member.state, member.process.log, slow_drain)
     first = member.start(is_primary=True)
-    member.process.restart()
+    member.process.restart_donor()
     assert (member.state.drain, member.state.steps_down) == (Drain.NONE, False)
 
 
