@@ -41,9 +41,7 @@ class Server:
     def __init__(self, cloud: Cloud, host: str, port: int) -> None:
         self._cloud = cloud
         self._http = _HttpServer((host, port), cloud)
-        self._thread = threading.Thread(
-            target=self._http.serve_forever, args=(0.05,), name="api", daemon=True
-        )
+        self._thread = threading.Thread(target=self._http.serve_until_stopped, name="api", daemon=True)
         self._closed = False
         cloud.transactions.resume()
         self._thread.start()
@@ -68,8 +66,8 @@ class Server:
         if self._closed:
             return
         self._closed = True
-        self._http.stopping.set()
-        self._http.shutdown()
+        self._http.stop()
+        self._thread.join()
         self._http.server_close()
         self._http.cut_connections()
         self._cloud.transactions.stop(_STOP_SECONDS)
@@ -121,6 +119,15 @@ class _HttpServer(ThreadingHTTPServer):
         self._connections: set[socket.socket] = set()
         self._guard = threading.Lock()
         super().__init__(address, _Handler)
+
+    def serve_until_stopped(self) -> None:
+        """Unlike `serve_forever`, this does not poll, and ends at once."""
+        while not self.stopping.is_set():
+            self.handle_request()
+
+    def stop(self) -> None:
+        self.stopping.set()
+        socket.create_connection(self.socket.getsockname()).close()  # ends the wait for a request
 
     def process_request(self, request: Any, client_address: Any) -> None:
         with self._guard:

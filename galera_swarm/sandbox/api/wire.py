@@ -92,8 +92,9 @@ def basic_credentials(authorization: str | None) -> Credentials:
 
 
 def encode(value: Any) -> bytes:
-    """Encode a result."""
-    return xmlrpc.client.dumps((value,), methodresponse=True, allow_none=True, encoding="utf-8").encode()
+    """Encode a result, without the line breaks between tags, which slow the client's parser down."""
+    text = xmlrpc.client.dumps((value,), methodresponse=True, allow_none=True, encoding="utf-8")
+    return text.replace(">\n<", "><").encode()
 
 
 def encode_fault(fault: ApiError) -> bytes:
