@@ -133,8 +133,8 @@ def connect(endpoint: str, credentials: Credentials, subject: str, clock: Clock 
     """Build the client for one operation on `subject`."""
     make, failures = _softlayer()
     return Api(
-        call=make(endpoint, credentials, credentials.timeout_seconds),
-        order_call=make(endpoint, credentials, credentials.order_timeout_seconds),
+        call=make(endpoint, credentials, credentials.timeout_seconds, clock),
+        order_call=make(endpoint, credentials, credentials.order_timeout_seconds, clock),
         endpoint=endpoint,
         subject=subject,
         failures=failures,
@@ -173,14 +173,14 @@ class Paced:
 
 
 @functools.cache
-def _softlayer() -> tuple[Callable[[str, Credentials, float], RawCall], tuple[type[Exception], ...]]:
+def _softlayer() -> tuple[Callable[..., RawCall], tuple[type[Exception], ...]]:
     """Return the SoftLayer package's client builder, and everything its calls are known to raise."""
     import SoftLayer
     from SoftLayer.transports import XmlRpcTransport
 
     failures = (SoftLayer.SoftLayerError, ExpatError, XmlRpcError)
 
-    def make(endpoint: str, credentials: Credentials, timeout: float) -> RawCall:
+    def make(endpoint: str, credentials: Credentials, timeout: float, clock: Clock | None = None) -> RawCall:
         # The proxy is the environment's, except for the sandbox. ~/.softlayer may not redirect the calls.
         transport = XmlRpcTransport(
             endpoint_url=endpoint, timeout=(min(CONNECT_TIMEOUT_SECONDS, timeout), timeout), proxy=None
@@ -188,7 +188,7 @@ def _softlayer() -> tuple[Callable[[str, Credentials, float], RawCall], tuple[ty
         if (urlsplit(endpoint).hostname or "") in LOOPBACK_HOSTS:
             transport.client.trust_env = False
         auth = SoftLayer.BasicAuthentication(credentials.username, credentials.api_key)
-        paced = Paced(transport, budget_of(endpoint, credentials.username), failures)
+        paced = Paced(transport, budget_of(endpoint, credentials.username, clock), failures)
         client = SoftLayer.BaseClient(auth=auth, transport=paced, config_file=os.devnull)
         call: RawCall = client.call
         return call

@@ -120,11 +120,10 @@ class RequestBudget:
             return None
 
 
-def budget_of(endpoint: str, username: str) -> RequestBudget:
+def budget_of(endpoint: str, username: str, clock: Clock | None) -> RequestBudget:
     """Return the budget of one API user, shared by all processes of this machine's user."""
     boot = Path("/proc/sys/kernel/random/boot_id")
     start = boot.read_text() if boot.exists() else ""
     digest = hashlib.sha256(f"{endpoint}\0{username}\0{start}".encode()).hexdigest()[:32]
-    return RequestBudget(
-        path=Path(tempfile.gettempdir()) / f"galera-swarm-requests-{os.getuid()}-{digest}.pace"
-    )
+    path = Path(tempfile.gettempdir()) / f"galera-swarm-requests-{os.getuid()}-{digest}.pace"
+    return RequestBudget(clock=clock, path=path)

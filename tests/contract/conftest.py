@@ -19,12 +19,11 @@ from SoftLayer.transports import XmlRpcTransport
 
 from galera_swarm.sandbox.api import Server, rest, serve
 from galera_swarm.sandbox.api.memory import MemoryDriver
+from tests.contract.stock import API_KEY, USERNAME
 from tests.memory import keep_temporary_files_in_memory
 
 keep_temporary_files_in_memory()
 
-USERNAME = "sandbox"
-API_KEY = "sandbox-key"
 PUBLIC_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGgnXFLbR0sIDRyKvxBqYXMVYYFrMGTRBCIbkzaMVpLf contract"
 #: One for all requests, since each opener loads the system's certificates.
 _DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -72,10 +71,10 @@ class RunningCloud:
 
     def client(self, *, timeout: float = 10) -> SoftLayer.API.BaseClient:
         """Return a stock client that reads no configuration of the machine."""
+        transport = XmlRpcTransport(endpoint_url=self.url, timeout=timeout)
+        transport.client.trust_env = False
         return SoftLayer.API.BaseClient(
-            auth=BasicAuthentication(USERNAME, API_KEY),
-            transport=XmlRpcTransport(endpoint_url=self.url, timeout=timeout),
-            config_file=os.devnull,
+            auth=BasicAuthentication(USERNAME, API_KEY), transport=transport, config_file=os.devnull
         )
 
     def control(self, verb: str, path: str, value: Any = None) -> Any:

@@ -8,6 +8,8 @@ from xml.parsers.expat import ExpatError
 
 import SoftLayer
 
+USERNAME = "sandbox"
+API_KEY = "sandbox-key"
 READY_SECONDS = 60.0
 AMBIGUOUS = (SoftLayer.SoftLayerError, ExpatError, xmlrpc.client.Error)
 UPGRADE = "SoftLayer_Container_Product_Order_Virtual_Guest_Upgrade"

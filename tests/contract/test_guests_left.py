@@ -12,8 +12,9 @@ from galera_swarm.cli.operations.guests import __main__ as command
 from galera_swarm.cli.operations.guests.left import GUEST_TYPE, left
 from providers.softlayer.errors import CloudError, OrderDoubtError
 from providers.softlayer.traces import second_state
-from tests.contract.conftest import API_KEY, USERNAME, RunningCloud
+from tests.contract.conftest import RunningCloud
 from tests.contract.softlayer.harness import MARK, guest_props, guests
+from tests.contract.stock import API_KEY, USERNAME
 
 STACK = MARK.removeprefix("galera-swarm:")
 

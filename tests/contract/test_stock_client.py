@@ -10,8 +10,8 @@ import SoftLayer
 from SoftLayer.auth import BasicAuthentication
 from SoftLayer.transports import RestTransport, XmlRpcTransport
 
-from tests.contract.conftest import API_KEY, PUBLIC_KEY, USERNAME, RunningCloud
-from tests.contract.stock import LOOKUP, READY_SECONDS, UPGRADE, gone, place, ready, until
+from tests.contract.conftest import PUBLIC_KEY, RunningCloud
+from tests.contract.stock import API_KEY, LOOKUP, READY_SECONDS, UPGRADE, USERNAME, gone, place, ready, until
 
 
 def test_the_life_of_a_guest(cloud: RunningCloud, client: SoftLayer.API.BaseClient) -> None:

@@ -16,8 +16,8 @@ from SoftLayer.auth import BasicAuthentication
 from SoftLayer.transports import XmlRpcTransport
 
 from galera_swarm.sandbox.api.records import now
-from tests.contract.conftest import API_KEY, USERNAME, RunningCloud
-from tests.contract.stock import AMBIGUOUS, LOOKUP, gone, place, ready, until
+from tests.contract.conftest import RunningCloud
+from tests.contract.stock import AMBIGUOUS, API_KEY, LOOKUP, USERNAME, gone, place, ready, until
 
 
 def test_a_restart_keeps_orders_and_ends_what_was_under_way(cloud: RunningCloud) -> None:

@@ -14,8 +14,8 @@ import SoftLayer
 from SoftLayer.auth import BasicAuthentication
 from SoftLayer.transports import XmlRpcTransport
 
-from tests.contract.conftest import API_KEY, USERNAME, RunningCloud
-from tests.contract.stock import AMBIGUOUS, place, ready, wanted
+from tests.contract.conftest import RunningCloud
+from tests.contract.stock import AMBIGUOUS, API_KEY, USERNAME, place, ready, wanted
 
 ROUNDS = 3
 # Together with the guest that all are compared with, no more than the account may have.

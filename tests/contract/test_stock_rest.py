@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 import SoftLayer
 
-from tests.contract.conftest import API_KEY, PUBLIC_KEY, USERNAME, RunningCloud
-from tests.contract.stock import place, ready, wanted
+from tests.contract.conftest import PUBLIC_KEY, RunningCloud
+from tests.contract.stock import API_KEY, USERNAME, place, ready, wanted
 
 
 @pytest.fixture

@@ -12,9 +12,9 @@ from SoftLayer.auth import BasicAuthentication
 from SoftLayer.transports import XmlRpcTransport
 
 from providers.softlayer.traces import Names, traces_of
-from tests.contract.conftest import API_KEY, USERNAME, RunningCloud, slcli_on
+from tests.contract.conftest import RunningCloud, slcli_on
 from tests.contract.softlayer.harness import MARK, guest_props, guests
-from tests.contract.stock import CREATE, ready
+from tests.contract.stock import API_KEY, CREATE, USERNAME, ready
 
 # For a machine that is busy with other things.
 PATIENCE_SECONDS = 60

@@ -1,20 +1,25 @@
-"""Drives the providers as Pulumi does: configured once, then method by method."""
+"""Drives the providers as Pulumi does: configured once, then method by method.
+
+Some tests run a provider in another process, which needs neither pytest nor the sandbox.
+"""
 
 import json
 from collections.abc import Callable, Mapping
 from typing import Any
 
-import pytest
 from pulumi.dynamic import ConfigureRequest, ResourceProvider
 from pulumi.dynamic.config import Config
+lazy import pytest
 
 from providers.softlayer.client import Api, connect
-from providers.softlayer.clock import SystemClock
+from providers.softlayer.clock import Clock, SystemClock
+from providers.softlayer.cloud_provider import CloudProvider
 from providers.softlayer.credentials import from_config
 from providers.softlayer.guest_provider import VirtualGuestProvider
 from providers.softlayer.progress import Progress
 from providers.softlayer.ssh_key_provider import SshKeyProvider
-from tests.contract.conftest import API_KEY, USERNAME, RunningCloud
+from tests.contract.stock import API_KEY, USERNAME
+lazy from tests.contract.conftest import RunningCloud
 
 MARK = "galera-swarm:contract"
 FQDN = "db-1.example.com"
@@ -39,18 +44,6 @@ class FakeQuickClock(SystemClock):
         super().sleep(seconds / 10)
 
 
-class QuickGuests(VirtualGuestProvider):
-    """The guest provider with shorter pauses."""
-
-    def connect(self, props: Mapping[str, Any], subject: str) -> Api:
-        return connect(str(props["endpoint"]), from_config(self._cloud), subject, FakeQuickClock())
-
-
-def guests(**cloud: Any) -> VirtualGuestProvider:
-    """Return the provider of guests."""
-    return configured(QuickGuests, **cloud)
-
-
 class FakeFastClock(SystemClock):
     """A clock on which a minute lasts a tenth of a second."""
 
@@ -58,15 +51,24 @@ class FakeFastClock(SystemClock):
         return super().monotonic() * 600
 
 
-class ShortDeadlineGuests(VirtualGuestProvider):
-    """The guest provider with deadlines that expire quickly."""
+def quick[P: CloudProvider](make: type[P], clock: type[Clock] = FakeQuickClock, **cloud: Any) -> P:
+    """Return a configured provider that has shorter pauses."""
 
-    def connect(self, props: Mapping[str, Any], subject: str) -> Api:
-        return connect(str(props["endpoint"]), from_config(self._cloud), subject, FakeFastClock())
+    class Quick(make):
+        def connect(self, props: Mapping[str, Any], subject: str = "") -> Api:
+            subject = subject or self.SUBJECT.format_map(props)
+            return connect(str(props["endpoint"]), from_config(self._cloud), subject, clock())
+
+    return configured(Quick, **cloud)
 
 
-def short_deadline_guests() -> ShortDeadlineGuests:
-    return configured(ShortDeadlineGuests, orderDoubtSeconds=3600)
+def guests(**cloud: Any) -> VirtualGuestProvider:
+    """Return the provider of guests."""
+    return quick(VirtualGuestProvider, **cloud)
+
+
+def short_deadline_guests() -> VirtualGuestProvider:
+    return quick(VirtualGuestProvider, FakeFastClock, orderDoubtSeconds=3600)
 
 
 def while_waiting(monkeypatch: pytest.MonkeyPatch, action: Callable[[], object], *, after: float = 0) -> None:
@@ -84,7 +86,7 @@ def while_waiting(monkeypatch: pytest.MonkeyPatch, action: Callable[[], object],
 
 def keys(**cloud: Any) -> SshKeyProvider:
     """Return the provider of SSH keys."""
-    return configured(SshKeyProvider, **cloud)
+    return quick(SshKeyProvider, **cloud)
 
 
 def guest_props(cloud: RunningCloud, **more: Any) -> dict[str, Any]:

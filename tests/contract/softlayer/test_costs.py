@@ -12,8 +12,9 @@ from providers.softlayer.costs import Cost, Moves, costs, total
 from providers.softlayer.credentials import Credentials
 from providers.softlayer.guest_inputs import GuestInputs
 from providers.topology import TopologyGuardProvider
-from tests.contract.conftest import API_KEY, USERNAME, RunningCloud
+from tests.contract.conftest import RunningCloud
 from tests.contract.softlayer.harness import configured, guest_props, guests
+from tests.contract.stock import API_KEY, USERNAME
 
 SINGLE = {"flavor": None, "cpus": 2.0, "memory_mb": 4096.0}
 CHANGES: list[tuple[dict[str, Any], dict[str, Any], str]] = [

@@ -5,7 +5,6 @@ import os
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import Callable
 from datetime import timedelta
 from pathlib import Path
@@ -30,6 +29,7 @@ from tests.contract.softlayer.harness import (
     guests,
     while_waiting,
 )
+from tests.contract.stock import until
 
 ROOT = Path(__file__).parents[3]
 SURVIVED: list[dict[str, Any]] = [
@@ -107,7 +107,7 @@ def test_a_guest_that_stays_hidden_stops_this_run_and_is_adopted_by_a_later_one(
     assert_one_order_one_guest(cloud)
 
 
-def start_create(cloud: RunningCloud, props: dict[str, Any]) -> subprocess.Popen[bytes]:
+def start_create(props: dict[str, Any]) -> subprocess.Popen[bytes]:
     """Return a create in a process of its own, to be killed."""
     program = (
         "import json,sys; from tests.contract.softlayer.harness import guests; "
@@ -122,22 +122,17 @@ def start_create(cloud: RunningCloud, props: dict[str, Any]) -> subprocess.Popen
     )
 
 
-def eventually(condition: Callable[[], bool]) -> None:
-    """Wait until a condition holds."""
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
-
-
 @pytest.mark.parametrize("tagged", [True, False])
 def test_killed_while_it_waits(cloud: RunningCloud, tagged: bool) -> None:
     cloud.fault(method="placeOrder", kind="provision-hold")
     if not tagged:
         cloud.fault(method="setTags", kind="stall")
     props = guest_props(cloud)
-    process = start_create(cloud, props)
-    eventually(lambda: cloud.call_count("Virtual_Guest", "setTags") > 0)
+    process = start_create(props)
+    if tagged:
+        until(lambda: cloud.call_count("Virtual_Guest", "setTags") > 0)
+    else:  # A call is counted only when it has ended.
+        until(lambda: cloud.control("GET", "faults")[-1]["fired"])
     process.send_signal(signal.SIGKILL)
     process.wait()
     cloud.control("POST", "release")
@@ -152,8 +147,8 @@ def test_killed_while_it_waits(cloud: RunningCloud, tagged: bool) -> None:
 def test_killed_while_its_order_is_on_the_way(cloud: RunningCloud) -> None:
     cloud.fault(method="placeOrder", kind="stall", when="after")
     props = guest_props(cloud)
-    process = start_create(cloud, props)
-    eventually(lambda: cloud.orders()["guests"] == 1)
+    process = start_create(props)
+    until(lambda: cloud.orders()["guests"] == 1)
     process.send_signal(signal.SIGKILL)
     process.wait()
     guests().create(props)
@@ -164,8 +159,8 @@ def test_an_orphan_and_the_next_run_order_once(cloud: RunningCloud) -> None:
     """The next run begins while a process left behind by a killed Pulumi is still about to order."""
     cloud.fault(method="verifyOrder", kind="rate-limit", delay=1.0)
     props = guest_props(cloud)
-    process = start_create(cloud, props)
-    eventually(lambda: cloud.call_count("Virtual_Guest", "generateOrderTemplate") > 0)
+    process = start_create(props)
+    until(lambda: cloud.call_count("Virtual_Guest", "generateOrderTemplate") > 0)
     guests().create(props)
     assert process.wait(timeout=20) == 0
     assert_one_order_one_guest(cloud)
@@ -184,8 +179,8 @@ def test_nothing_is_ordered_after_pulumi_has_exited(
 def test_the_server_of_the_cloud_restarts_during_the_wait(start_cloud: Callable[..., RunningCloud]) -> None:
     cloud = start_cloud(provision_seconds=0.5)
     cloud.fault(method="placeOrder", kind="stall", when="after")
-    process = start_create(cloud, guest_props(cloud))
-    eventually(lambda: cloud.orders()["guests"] == 1)
+    process = start_create(guest_props(cloud))
+    until(lambda: cloud.orders()["guests"] == 1)
     process.kill()
     process.wait()
     cloud.restart()

@@ -12,7 +12,7 @@ from galera_swarm.settings.spread import GUEST, deployed
 from providers.softlayer.errors import CloudError, RefusedError
 from providers.softlayer.placement_group_provider import PlacementGroupProvider
 from tests.contract.conftest import RunningCloud
-from tests.contract.softlayer.harness import configured, guest_props, guests
+from tests.contract.softlayer.harness import guest_props, guests, quick
 
 
 def props(cloud: RunningCloud, **more: Any) -> dict[str, Any]:
@@ -27,7 +27,7 @@ def shown(client: SoftLayer.API.BaseClient) -> list[dict[str, Any]]:
 
 
 def test_made_read_renamed_and_removed(cloud: RunningCloud, client: SoftLayer.API.BaseClient) -> None:
-    provider = configured(PlacementGroupProvider)
+    provider = quick(PlacementGroupProvider)
     created = provider.create(props(cloud))
     (group,) = shown(client)
     assert (group["id"], group["backendRouter"]["hostname"]) == (int(created.id), "bcr01a.tor01")
@@ -57,8 +57,8 @@ def test_made_once_whatever_fails(
     cloud: RunningCloud, client: SoftLayer.API.BaseClient, script: dict[str, Any]
 ) -> None:
     cloud.fault(**script)
-    created = configured(PlacementGroupProvider).create(props(cloud))
-    again = configured(PlacementGroupProvider).create(props(cloud))
+    created = quick(PlacementGroupProvider).create(props(cloud))
+    again = quick(PlacementGroupProvider).create(props(cloud))
     assert [group["id"] for group in shown(client)] == [int(created.id)] == [int(again.id)]
 
 
@@ -66,13 +66,13 @@ def test_made_once_whatever_fails(
 def test_a_group_lies_behind_the_router_of_its_servers_vlan(
     cloud: RunningCloud, client: SoftLayer.API.BaseClient, vlan: float
 ) -> None:
-    configured(PlacementGroupProvider).create(props(cloud, vlan_id=vlan))
+    quick(PlacementGroupProvider).create(props(cloud, vlan_id=vlan))
     assert shown(client)[0]["backendRouter"]["hostname"] == "bcr01a.tor01"
 
 
 def test_a_place_without_groups_is_refused_before_anything_is_ordered(cloud: RunningCloud) -> None:
     with pytest.raises(RefusedError, match=r"for VLAN 1200071 in tor04.*servers\.spread: false"):
-        configured(PlacementGroupProvider).create(props(cloud, datacenter="tor04", vlan_id=1200071.0))
+        quick(PlacementGroupProvider).create(props(cloud, datacenter="tor04", vlan_id=1200071.0))
 
 
 def test_a_datacenter_that_has_none_now_is_a_refusal(cloud: RunningCloud) -> None:
@@ -81,13 +81,13 @@ def test_a_datacenter_that_has_none_now_is_a_refusal(cloud: RunningCloud) -> Non
     )
     cloud.fault(method="createObject", kind="fault", code="SoftLayer_Exception", message=message, times=0)
     with pytest.raises(RefusedError, match=r"bcr01a\.tor01 is not available.*servers\.spread: false"):
-        configured(PlacementGroupProvider).create(props(cloud))
+        quick(PlacementGroupProvider).create(props(cloud))
 
 
 def test_new_guests_wait_for_the_places_of_cancelled_ones(
     cloud: RunningCloud, client: SoftLayer.API.BaseClient
 ) -> None:
-    group = configured(PlacementGroupProvider).create(props(cloud))
+    group = quick(PlacementGroupProvider).create(props(cloud))
     member = {"placement_group_id": float(group.id), "spread_group": "tor01-1"}
     names = [f"db-{number}" for number in range(1, 5)]
     made = [guests().create(guest_props(cloud, hostname=name, **member)) for name in names]
@@ -107,7 +107,7 @@ def test_new_guests_wait_for_the_places_of_cancelled_ones(
 def test_guests_are_ordered_into_it_and_it_goes_after_them(
     cloud: RunningCloud, client: SoftLayer.API.BaseClient, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    provider = configured(PlacementGroupProvider)
+    provider = quick(PlacementGroupProvider)
     created = provider.create(props(cloud))
     member = guest_props(cloud, placement_group_id=float(created.id), spread_group="tor01-1")
     guest = guests().create(member)
@@ -124,7 +124,7 @@ def test_guests_are_ordered_into_it_and_it_goes_after_them(
 
 
 def test_the_state_shows_which_guests_are_in_a_group(cloud: RunningCloud) -> None:
-    group = configured(PlacementGroupProvider).create(props(cloud))
+    group = quick(PlacementGroupProvider).create(props(cloud))
     inside = guests().create(guest_props(cloud, placement_group_id=float(group.id), spread_group="tor01-1"))
     outside = guests().create(guest_props(cloud, hostname="db-2"))
     state = [
@@ -137,7 +137,7 @@ def test_the_state_shows_which_guests_are_in_a_group(cloud: RunningCloud) -> Non
 def test_a_guest_enters_a_group_by_a_new_order_alone(cloud: RunningCloud) -> None:
     provider, plain = guests(), guest_props(cloud)
     created = provider.create(plain)
-    group = configured(PlacementGroupProvider).create(props(cloud))
+    group = quick(PlacementGroupProvider).create(props(cloud))
     spread = {**plain, "spread_group": "tor01-1", "placement_group_id": float(group.id)}
     outs = {key: value for key, value in created.outs.items() if value is not None}
     assert provider.diff(created.id, outs, spread).replaces == ["spread_group"]
@@ -148,7 +148,7 @@ def test_a_server_that_was_ordered_without_the_group_is_not_taken_for_one_of_it(
 ) -> None:
     """A run was killed before Pulumi recorded the order, and then the group was added to the config."""
     guests().create(guest_props(cloud))
-    group = configured(PlacementGroupProvider).create(props(cloud))
+    group = quick(PlacementGroupProvider).create(props(cloud))
     spread = {"placement_group_id": float(group.id), "spread_group": "tor01-1"}
     with pytest.raises(CloudError, match=f"placement group none instead of {group.id}"):
         guests().create(guest_props(cloud, **spread))

@@ -60,7 +60,7 @@ def web_page() -> Iterator[str]:
             """Keeps the test output clean."""
 
     server = HTTPServer(("127.0.0.1", 0), FakePage)
-    thread = threading.Thread(target=server.serve_forever, daemon=True)
+    thread = threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True)
     thread.start()
     yield f"http://127.0.0.1:{server.server_port}/xmlrpc/v3.1"
     server.shutdown()

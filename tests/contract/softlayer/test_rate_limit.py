@@ -8,8 +8,9 @@ import pytest
 
 from providers.softlayer.client import connect
 from providers.softlayer.credentials import Credentials
+from providers.softlayer.guest_provider import VirtualGuestProvider
 from tests.contract.conftest import RunningCloud
-from tests.contract.softlayer.harness import assert_one_order_one_guest, guest_props, guests
+from tests.contract.softlayer.harness import assert_one_order_one_guest, configured, guest_props
 
 
 def fired(cloud: RunningCloud) -> int:
@@ -43,7 +44,7 @@ def test_a_lower_limit_is_reported_once_and_obeyed(
         SimpleNamespace(monotonic=lambda: next(frozen, time.monotonic())),
     )
     cloud.fault(kind="rate-limit", per_second=8, times=0)
-    created = guests().create(guest_props(cloud))
+    created = configured(VirtualGuestProvider).create(guest_props(cloud))
     assert_one_order_one_guest(cloud)
     assert created.outs["tagged"] is True
     notices = [line for line in capfd.readouterr().err.splitlines() if "is rate-limiting" in line]

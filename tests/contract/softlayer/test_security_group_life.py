@@ -9,7 +9,7 @@ import SoftLayer
 from providers.softlayer.errors import RefusedError
 from providers.softlayer.security_group_provider import SecurityGroupProvider
 from tests.contract.conftest import RunningCloud
-from tests.contract.softlayer.harness import MARK, configured, guest_props, guests
+from tests.contract.softlayer.harness import MARK, guest_props, guests, quick
 from tests.contract.stock import place, ready
 
 EGRESS = {"direction": "egress"}
@@ -40,7 +40,7 @@ def open_ports(client: SoftLayer.API.BaseClient, group: str) -> set[int]:
 
 
 def test_made_read_changed_and_removed(cloud: RunningCloud, client: SoftLayer.API.BaseClient) -> None:
-    provider = configured(SecurityGroupProvider)
+    provider = quick(SecurityGroupProvider)
     created = provider.create(props(cloud))
     read = provider.read(created.id, created.outs)
     assert read.inputs == props(cloud)
@@ -59,7 +59,7 @@ def test_made_read_changed_and_removed(cloud: RunningCloud, client: SoftLayer.AP
 def test_a_rule_removed_by_hand_is_seen_and_restored(
     cloud: RunningCloud, client: SoftLayer.API.BaseClient
 ) -> None:
-    provider = configured(SecurityGroupProvider)
+    provider = quick(SecurityGroupProvider)
     created = provider.create(props(cloud))
     manager = SoftLayer.NetworkManager(client)
     manager.remove_securitygroup_rules(
@@ -107,7 +107,7 @@ def test_made_once_whatever_fails(
     cloud: RunningCloud, client: SoftLayer.API.BaseClient, script: dict[str, Any]
 ) -> None:
     cloud.fault(**script)
-    created = configured(SecurityGroupProvider).create(props(cloud))
+    created = quick(SecurityGroupProvider).create(props(cloud))
     assert [group["id"] for group in SoftLayer.NetworkManager(client).list_securitygroups()] == [
         int(created.id)
     ]
@@ -117,7 +117,7 @@ def test_made_once_whatever_fails(
 def test_a_server_is_ordered_with_it_and_another_gets_it_in_place(
     cloud: RunningCloud, client: SoftLayer.API.BaseClient, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    group = configured(SecurityGroupProvider).create(props(cloud))
+    group = quick(SecurityGroupProvider).create(props(cloud))
     guarded = {"security_group_id": float(group.id)}
     provider = guests()
     provider.create(guest_props(cloud, hostname="db-1", **guarded))
@@ -144,7 +144,7 @@ def test_a_server_is_ordered_with_it_and_another_gets_it_in_place(
 def test_it_leaves_the_stacks_servers_and_nobody_elses(
     cloud: RunningCloud, client: SoftLayer.API.BaseClient
 ) -> None:
-    provider = configured(SecurityGroupProvider)
+    provider = quick(SecurityGroupProvider)
     group = provider.create(props(cloud))
     guests().create(guest_props(cloud, security_group_id=float(group.id)))
     other = place(client, "web")
