@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
-from functools import lru_cache
+from operator import attrgetter
 from random import Random
 
 import pytest
@@ -31,14 +31,9 @@ _RECOVERY_SECONDS = 150
 
 @contextmanager
 def isolated() -> Iterator[None]:
-    """Replace the functions with which the supervisor would reach the real machine.
-
-    The parser is pure, so a cache changes nothing but the time, a quarter of which it would take.
-    """
-    parse = standing.parse_standing
-    parse_items = lru_cache(maxsize=64)(lambda keys, values: parse(dict(zip(keys, values, strict=True))))
+    """Replace the functions with which the supervisor would reach the real machine, and the parser."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(standing, "parse_standing", lambda it: parse_items(tuple(it), tuple(it.values())))
+        patch.setattr(standing, "parse_standing", attrgetter("standing"))
         patch.setattr(log, "show", lambda output: None)
         patch.setattr(network, "own_address", lambda *_: "127.0.0.1")
         patch.setattr(gcache, "shorten_scan", lambda volume, is_joining: None)

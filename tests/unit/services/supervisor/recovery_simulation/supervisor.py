@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING
 from galera_swarm.services.supervisor import rules
 from galera_swarm.services.supervisor.balancers import Balancers
 from galera_swarm.services.supervisor.data.history import History
-from galera_swarm.services.supervisor.data.own_answer import OwnAnswer
 from galera_swarm.services.supervisor.election.ballot import Ballot
 from galera_swarm.services.supervisor.election.rounds import Election, Round
 from galera_swarm.services.supervisor.health import health_answer
@@ -28,6 +27,7 @@ from galera_swarm.services.supervisor.state import State
 from tests.unit.services.supervisor.recovery_simulation import fake_parts
 from tests.unit.services.supervisor.recovery_simulation.fake_clock import Signal, sleep
 from tests.unit.services.supervisor.recovery_simulation.fake_server import FakeLog, FakeServer
+from tests.unit.services.supervisor.recovery_simulation.kept_answer import KeptAnswer
 
 if TYPE_CHECKING:
     from tests.unit.services.supervisor.recovery_simulation.scenario import Machine
@@ -50,12 +50,11 @@ class Supervisor:
         self._network, self._changes, self._news = machine.galera.network, machine.changes, Signal()
         self.server: FakeServer | None = None
         self.log = FakeLog()
-        self._answered: tuple[object, Answer] = (None, {})
         self.state = state = State(machine.name, machine.volume, self.log, self._publish, self._news)
         state.kill = lambda pid, signal: self.server.exit()
         self._history = History(machine.volume)
         self._ballot = Ballot(state, self._history.widen_view)
-        self._own = OwnAnswer(fake_parts.FAKE_SETTINGS, state, self._history, self._ballot, series=1104)
+        self._own = KeptAnswer(fake_parts.FAKE_SETTINGS, state, self._history, self._ballot, series=1104)
         self.notifications = Notifications(
             state=state,
             history=self._history,
@@ -148,18 +147,7 @@ class Supervisor:
         if verb == "release":
             self._ballot.release(vote)
         voted = self._ballot.grant(vote, seen_epoch) if verb == "vote" else ""
-        state = self.state  # Nothing else changes an answer here, and building each one would take long.
-        basis = (
-            voted,
-            state.epoch,
-            state.phase(),
-            state.notified,
-            state.is_writer,
-            state.volume.files.copy(),
-        )
-        if basis != self._answered[0]:
-            self._answered = basis, {**self._own.answer(voted), "address": self.machine.address}
-        return self._answered[1]
+        return self._own.answer(voted).sent_from(self.machine.address)
 
     def _request[T](
         self, address: str, method: Callable[..., T], *words: str
