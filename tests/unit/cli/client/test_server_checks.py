@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from galera_swarm.cli.client.server_checks import CHECKS
+from galera_swarm.cli.client.server_checks import CHECKS, Check
 from galera_swarm.cli.operations.doctor.servers import diagnose
 from galera_swarm.cli.status.faults import stack_faults
 from galera_swarm.cli.status.live import StackNow, ask_stack
@@ -62,12 +62,20 @@ def test_a_healthy_server_has_no_finding_and_is_spared_the_list_of_tasks(name: s
     assert len(commands) == 3 * len(("survey", "nodes", "services", "member"))
 
 
-@pytest.mark.parametrize("check", CHECKS, ids=lambda check: check.find.__name__)
-def test_each_check_has_a_case(check) -> None:
-    cases = [{"db-2": damage} for damage in (*PROBLEMS.values(), *WARNINGS.values())]
-    cases += [dict.fromkeys(NAMES, damage) for damage in (FAILED, LEFT)]
-    with patch("galera_swarm.cli.client.server_faults.CHECKS", [check]):
-        assert any(map(doctor, cases))
+def test_each_check_has_a_case(monkeypatch: pytest.MonkeyPatch) -> None:
+    run, without_case = Check.run, {check.find for check in CHECKS}
+
+    def run_and_note(check, server):
+        if fault := run(check, server):
+            without_case.discard(check.find)
+        return fault
+
+    monkeypatch.setattr(Check, "run", run_and_note)
+    for damage in (*PROBLEMS.values(), *WARNINGS.values()):
+        doctor({"db-2": damage})
+    for damage in (FAILED, LEFT):
+        doctor(dict.fromkeys(NAMES, damage))
+    assert without_case == set()
 
 
 @settings(max_examples=300, derandomize=True)

@@ -119,14 +119,13 @@ def test_a_screen_shows_what_the_json_says(
     source, expected = COMMANDS[command]
     json_status, text = piped(f"{source} --json")
     status, terminal = typed(command, columns, rows)
+    lines = terminal.lines
 
-    assert [
-        text for text in expected(json.loads(text)) if not any(text in line for line in terminal.lines)
-    ] == []
+    assert [text for text in expected(json.loads(text)) if not any(text in line for line in lines)] == []
     assert "…" not in terminal.written
     assert "unexpected" not in terminal.written
     assert status == json_status or not command.startswith(source)
-    assert len(terminal.lines) <= rows or command not in FITTING
+    assert len(lines) <= rows or command not in FITTING
 
 
 @pytest.mark.parametrize(("columns", "rows"), SIZES)

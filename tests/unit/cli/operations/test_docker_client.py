@@ -3,12 +3,14 @@
 import json
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from galera_swarm.cli.client.stack import DeployedStack
 from galera_swarm.cli.commands.main import main
 from galera_swarm.cli.operations.shell.compose_secrets import secrets_of
+from galera_swarm.cli.operations.shell.docker import _api_version
 from tests.unit.providers.ssh.fake_sshd import STARTED
 
 OUTPUTS = {
@@ -40,7 +42,7 @@ FAKE_CLIENT = f"""#!{sys.executable} -S
 import json, os, socket, sys
 if sys.argv[1:] == ["--version"]:
     sys.exit(print(f"Docker version {{os.environ['RELEASE']}}, build 1"))
-connections = [socket.socket(socket.AF_UNIX) for _ in range(2)]
+connections = [socket.socket(socket.AF_UNIX) for _ in range(2) if "ps" in sys.argv]
 for one in connections:
     one.connect(os.environ["DOCKER_HOST"].removeprefix("unix://"))
 answers = []
@@ -85,24 +87,24 @@ def test_the_client_runs_in_the_users_directory_against_the_manager_only(run, mo
     assert list((tmp_path / "secrets").iterdir()) == []
 
 
-@pytest.mark.parametrize(
-    ("client", "api", "given", "pinned"),
-    [
-        ("29.1.3", "1.41", None, "1.41"),
-        ("29.1.3", "1.41", "1.40", "1.40"),
-        ("29.1.3", "1.44", None, None),
-        ("20.10.24+dfsg1", "1.43", None, None),
-    ],
-)
-def test_a_client_that_would_refuse_the_servers_api_is_pinned_to_it(
-    run, monkeypatch, tmp_path, client, api, given, pinned
-):
-    (tmp_path / "api").write_text(f"{api}\n")
+@pytest.mark.usefixtures("run")
+@pytest.mark.parametrize(("client", "api"), [("29.1.3", "1.44"), ("20.10.24+dfsg1", "1.43")])
+def test_a_client_that_negotiates_is_not_pinned(monkeypatch, client, api):
     monkeypatch.setenv("RELEASE", client)
+    manager = SimpleNamespace(run=lambda *_, **__: SimpleNamespace(stdout=f"{api}\n"))
+    assert _api_version(manager) == {}
+
+
+@pytest.mark.parametrize(("given", "pinned"), [(None, "1.41"), ("1.40", "1.40")])
+def test_a_client_that_would_refuse_the_servers_api_is_pinned_to_it(
+    run, monkeypatch, tmp_path, given, pinned
+):
+    (tmp_path / "api").write_text("1.41\n")
+    monkeypatch.setenv("RELEASE", "29.1.3")
     monkeypatch.delenv("DOCKER_API_VERSION", raising=False)
     if given:
         monkeypatch.setenv("DOCKER_API_VERSION", given)
-    assert run("ps")["env"].get("DOCKER_API_VERSION") == pinned
+    assert run("info")["env"].get("DOCKER_API_VERSION") == pinned
 
 
 @pytest.mark.parametrize("status", ["255", "1"], ids=["unreachable", "without a leader"])

@@ -7,7 +7,6 @@ import textwrap
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import replace
-from functools import cache
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -248,7 +247,8 @@ def from_file(tmp_path: Path, text: str, **environment: str) -> Bundle:
 
 
 def test_the_repositorys_copy_opens_only_with_the_passphrase(tmp_path, monkeypatch, alice):
-    monkeypatch.setattr(hashlib, "scrypt", cache(hashlib.scrypt))  # slow by design
+    scrypt = hashlib.scrypt  # It is slow by design. The next test has its real cost.
+    monkeypatch.setattr(hashlib, "scrypt", lambda password, **given: scrypt(password, **given | {"n": 16}))
     monkeypatch.delenv("PULUMI_CONFIG_PASSPHRASE_FILE", raising=False)
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "that of staging")
     written = replace(bundle_of(state(alice, 1), stored(state(alice, 1))), project=PROJECT)
@@ -261,6 +261,13 @@ def test_the_repositorys_copy_opens_only_with_the_passphrase(tmp_path, monkeypat
     assert from_file(tmp_path, sent[0], PULUMI_CONFIG_PASSPHRASE=written.passphrase) == written
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", written.passphrase)
     assert from_file(tmp_path, sent[0], PULUMI_CONFIG_PASSPHRASE="of a new project") == written
+
+
+def test_a_passphrase_gives_the_key_of_the_stored_copies():
+    token = (
+        "gAAAAABrQvBeUh2_gpeXomYb6Qnfk29CqXke9a5WeC6mmRT32yPtnX1IAr-rxWhynm-1b7DvwtFItMm-4JEFLTH0f6ktGv9KvA=="
+    )
+    assert bundles._cipher("passphrase", "salt").decrypt(token) == b"state"
 
 
 def test_the_plain_copy_of_an_earlier_release_needs_no_passphrase(tmp_path, alice):

@@ -149,7 +149,7 @@ class FakeEtcd:
             server.volume.mkdir(exist_ok=True)
             self.add(server.member, server.url)
             (server.volume / "data" / "member").mkdir(parents=True)
-            (server.volume / "etcd.yaml").write_text("{}")
+            (server.volume / "etcd.yaml").write_text('{"initial-cluster-state": "existing"}')
             server.is_running = True
 
     @contextmanager

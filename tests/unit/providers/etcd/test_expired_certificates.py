@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from providers.etcd import EtcdError, EtcdMemberProvider
-from tests.unit.providers.etcd.chain import Make, check_ready, props, up
+from tests.unit.providers.etcd.chain import Make, check_ready, props
 from tests.unit.providers.etcd.fake_etcd import FakeEtcd, FakeEtcdServer
 from tests.unit.providers.galera.fake_server import FakeClock
 
@@ -19,7 +19,7 @@ def check_again(server: FakeEtcdServer, count: int) -> dict[str, Any]:
 
 
 def all_expired(cluster: FakeEtcd, count: int) -> None:
-    up(cluster, count)
+    cluster.grow(count)
     cluster.expired = set(cluster.servers[:count])
 
 
@@ -39,7 +39,7 @@ def test_the_rolling_restart_finishes_and_the_last_member_sees_a_healthy_cluster
 
 def test_the_last_member_requires_a_healthy_cluster(etcd: Make, clock: FakeClock) -> None:
     cluster = etcd(3)
-    up(cluster, 3)
+    cluster.grow(3)
     cluster.servers[1].is_running = False
     with pytest.raises(EtcdError, match="not every member is healthy"):
         check_again(cluster.servers[2], 3)
@@ -56,7 +56,7 @@ def test_a_member_that_is_down_for_another_reason_stops_the_restart(etcd: Make, 
 
 def test_with_a_valid_majority_only_expired_members_may_be_missing(etcd: Make, clock: FakeClock) -> None:
     cluster = etcd(5)
-    up(cluster, 5)
+    cluster.grow(5)
     cluster.expired = {cluster.servers[4]}
     assert check_again(cluster.servers[0], 5)["member_id"] != "m", "it answers, and is asked"
     cluster.servers[3].is_running = False

@@ -13,7 +13,7 @@ from tests.unit.providers.galera.fake_server import FakeClock
 class TestLeaving:
     def test_from_five_members_to_none(self, etcd: Make, clock: FakeClock) -> None:
         cluster = etcd(5)
-        up(cluster, 5)
+        cluster.grow(5)
         for server in reversed(cluster.servers):
             EtcdMemberProvider().delete(server.member, props(server, 5))
             server.is_running = False
@@ -51,7 +51,7 @@ class TestLeaving:
         self, etcd: Make, clock: FakeClock, has_started: bool, is_learner: bool
     ) -> None:
         cluster = etcd(5)
-        up(cluster, 3)
+        cluster.grow(3)
         fourth = cluster.servers[3]
         add(fourth, 5)
         if has_started:
@@ -149,7 +149,7 @@ class TestRevertedShrink:
 def _shrunk(etcd: Make) -> tuple[FakeEtcd, list[dict[str, Any]]]:
     """Return five members and their `AddedMember` inputs; the run was killed after removing the fifth."""
     cluster = etcd(5)
-    up(cluster, 5)
+    cluster.grow(5)
     added = [adding(server, 5) for server in cluster.servers]
     EtcdMemberProvider().delete("etcd-5", props(cluster.servers[4], 5))
     return cluster, added

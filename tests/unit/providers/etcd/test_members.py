@@ -55,7 +55,7 @@ class TestAdding:
     @pytest.mark.parametrize("trouble", ["leaderless", "unheard"])
     def test_an_election_only_delays_a_new_member(self, etcd: Make, clock: FakeClock, trouble: str) -> None:
         cluster = etcd(3)
-        up(cluster, 2)
+        cluster.grow(2)
         setattr(cluster, trouble, 4)
         _again(cluster.servers[2])
         assert getattr(cluster, trouble) == 0
@@ -63,7 +63,7 @@ class TestAdding:
 
     def test_a_cluster_that_elects_no_leader_is_named(self, etcd: Make, clock: FakeClock) -> None:
         cluster = etcd(3)
-        up(cluster, 2)
+        cluster.grow(2)
         cluster.leaderless = 1000
         with pytest.raises(EtcdError, match=r"etcd-3 was not added .* has no leader; run this again"):
             add(cluster.servers[2], 3)
@@ -81,7 +81,7 @@ class TestReplaced:
         self, etcd: Make, clock: FakeClock, lost: int
     ) -> None:
         cluster = etcd(3)
-        up(cluster, 3)
+        cluster.grow(3)
         old = {entry.member_id for entry in cluster.entries}
         server = cluster.servers[lost]
         server.is_running = False
@@ -93,7 +93,7 @@ class TestReplaced:
 
     def test_data_of_a_member_that_was_removed_is_put_aside(self, etcd: Make, clock: FakeClock) -> None:
         cluster = etcd(3)
-        up(cluster, 3)
+        cluster.grow(3)
         third = cluster.servers[2]
         EtcdMemberProvider().delete("etcd-3", props(third, 3))
         third.is_running = False
@@ -103,7 +103,7 @@ class TestReplaced:
 
     def test_a_member_with_its_data_and_its_entry_keeps_both(self, etcd: Make, clock: FakeClock) -> None:
         cluster = etcd(3)
-        up(cluster, 3)
+        cluster.grow(3)
         ids = [entry.member_id for entry in cluster.entries]
         add(cluster.servers[1], 3)
         assert cluster.servers[1].has_data
@@ -116,7 +116,7 @@ class TestReplaced:
         self, etcd: Make, clock: FakeClock, is_up: bool, refusal: str
     ) -> None:
         cluster = etcd(3)
-        up(cluster, 3)
+        cluster.grow(3)
         for server in cluster.servers:
             server.is_running = False
         shutil.rmtree(cluster.servers[0].volume)
@@ -130,7 +130,7 @@ class TestReplaced:
         self, etcd: Make, clock: FakeClock
     ) -> None:
         cluster = etcd(3)
-        up(cluster, 3)
+        cluster.grow(3)
         added = adding(cluster.servers[2], 3)
         for server in cluster.servers[:2]:
             server.is_running = False
@@ -150,7 +150,7 @@ class TestReplaced:
 
     def test_a_lost_volume_is_seen_by_a_refresh(self, etcd: Make, clock: FakeClock) -> None:
         cluster = etcd(3)
-        up(cluster, 3)
+        cluster.grow(3)
         server = cluster.servers[1]
         added = add(server, 3)
         assert AddedMemberProvider().read("id", added).id == "id"
@@ -197,7 +197,7 @@ def test_new_settings_are_written_under_the_old_decision(etcd: Make, clock: Fake
 
 def test_a_new_peer_port_is_registered_with_the_cluster_first(etcd: Make, clock: FakeClock) -> None:
     cluster = etcd(3)
-    up(cluster, 3)
+    cluster.grow(3)
     server = cluster.servers[0]
     olds = {**adding(server, 3), "initial": {"initial-cluster": "x", "initial-cluster-state": "new"}}
     moved = "https://10.141.0.1:2390"

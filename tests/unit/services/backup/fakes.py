@@ -8,6 +8,7 @@ import shutil
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 from typing import Any, cast
 
@@ -57,7 +58,7 @@ class FakeMember:
     purged: int = 0
     """How many of its files are gone."""
 
-    @property
+    @cached_property
     def volume(self) -> Path:
         return self.world.root / self.name
 
@@ -93,8 +94,8 @@ class FakeMember:
     def _flush(self) -> None:
         name, before, gtids = self.files[-1]
         logged = (made.transaction(gtid, self.contents.get(gtid, b"rows")) for gtid in gtids)
-        (self.volume / name).write_bytes(made.log(before, logged))
-        os.utime(self.volume / name, ns=(0, system.now() * 10**9 + next(_TICKS)))
+        (file := self.volume / name).write_bytes(made.log(before, logged))
+        os.utime(file, ns=(0, system.now() * 10**9 + next(_TICKS)))
 
     def is_synced(self) -> bool:
         return self.state == 4

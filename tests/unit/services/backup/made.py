@@ -3,6 +3,7 @@
 import json
 import struct
 from collections.abc import Iterable
+from functools import cache
 
 from hypothesis import strategies as st
 
@@ -67,6 +68,7 @@ def event(kind: int, body: bytes = b"", time: int = 0, server: int = 1) -> bytes
     return binlog.HEADER.pack(time, kind, server, binlog.HEADER.size + len(body) + 4) + body + b"crc!"
 
 
+@cache
 def transaction(
     gtid: str, rows: bytes = b"rows", *, time: int = 0, is_ddl: bool = False, duration: int = 0
 ) -> bytes:

@@ -72,12 +72,15 @@ def advanced(found: Catalogue, step: int, error: int, keep: Keep) -> Catalogue:
 def test_retention_keeps_what_it_would_with_a_right_clock_and_resumes(
     keep: Keep, error: int, begin: int, length: int
 ) -> None:
-    window, true, found = 4 * max(keep.daily, 1), Catalogue(), Catalogue()
-    for step in range(begin + length + window + 16):
+    window, true = 4 * max(keep.daily, 1), Catalogue()
+    for step in range(begin):
         true = advanced(true, step, 0, keep)
-        found = advanced(found, step, (error + 77) * (begin <= step < begin + length), keep)
+    found = true
+    for step in range(begin, begin + length + window + 16):
+        true = advanced(true, step, 0, keep)
+        found = advanced(found, step, (error + 77) * (step < begin + length), keep)
         assert newest(found) == newest(true)
-        for number in range(step - window, step + 1) if step >= begin else ():
+        for number in range(step - window, step + 1):
             plan(found, "-", Target(gtid=Gtid(1, 1, number)))
         if step < begin + window:
             earlier = {entry.id for entry in true.backups if entry.gtid.number < begin}

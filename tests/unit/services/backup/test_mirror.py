@@ -29,6 +29,8 @@ KINDS = ("keys", "data", "index", "snapshots")
 class FakeRestServer(BaseHTTPRequestHandler):
     """Answers as restic's REST server does. The server has the `directory`, and a hook `before` a request."""
 
+    protocol_version, disable_nagle_algorithm = "HTTP/1.1", True
+
     def do_GET(self) -> None:
         server: Any = self.server
         server.before(self.path)
@@ -38,9 +40,11 @@ class FakeRestServer(BaseHTTPRequestHandler):
             self.send_error(404)
             return
         names = [path.name for path in found.rglob("*") if path.is_file()]
+        body = json.dumps(names or None).encode() if slash and not name else found.read_bytes()
         self.send_response(200)
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
-        self.wfile.write(json.dumps(names or None).encode() if slash and not name else found.read_bytes())
+        self.wfile.write(body)
 
     def log_message(self, *_: object) -> None:
         pass

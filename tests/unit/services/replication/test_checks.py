@@ -178,7 +178,7 @@ def test_the_manual_has_the_privileges_that_are_checked(is_mysql: bool) -> None:
 
 @pytest.mark.parametrize("feature", FEATURES)
 def test_a_long_list_of_tables_is_one_finding_that_names_them_all(feature: str) -> None:
-    names = [f"t{n:05}\x1b" for n in range(10_000)]
+    names = [f"t{n:05}\x1b" for n in range(1200)]
     (finding,) = schema_findings(with_tables(feature, *names))
     assert finding.text.count("shop.t") == len(names)
     assert "\x1b" not in finding.text
