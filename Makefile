@@ -170,7 +170,7 @@ test-long: ## only the tests of test-e2e that are marked long
 
 # A part is one process. More parts would each import all packages again, and xdist workers would each collect all
 # tests and receive them one by one, which adds a tenth to the work.
-QUICK_PARTS := components rest services contract cli providers
+QUICK_PARTS := components rest contract services cli providers simulations
 UNIT_PARTS := $(filter-out contract,$(QUICK_PARTS))
 # These spend their time in other processes: bash, iptables, make, pip, mypy and whole programs.
 SCRIPT_PARTS := projects host aerospike
@@ -182,7 +182,8 @@ UNIT_aerospike := tests/contract/aerospike
 NO_SCRIPTS := $(addprefix --ignore ,$(UNIT_projects) $(UNIT_host))
 UNIT_components := tests/unit/components $(NO_SCRIPTS)
 UNIT_rest := tests/unit $(addprefix --ignore tests/unit/,components services cli providers) $(NO_SCRIPTS)
-UNIT_services := tests/unit/services
+UNIT_simulations := $(addprefix tests/unit/services/supervisor/,recovery_simulation test_simulation.py)
+UNIT_services := tests/unit/services $(addprefix --ignore ,$(UNIT_simulations))
 UNIT_cli := tests/unit/cli $(NO_SCRIPTS)
 UNIT_providers := tests/unit/providers
 UNIT_contract := tests/contract --ignore $(UNIT_aerospike)
