@@ -49,8 +49,8 @@ class FakeLog:
     def exists(self) -> bool:
         return True
 
-    def read_text(self, encoding: str) -> str:
-        return self.text
+    def read_bytes(self) -> bytes:
+        return self.text.encode()
 
     def open(self, mode: str) -> io.BytesIO:
         return io.BytesIO(self.text.encode())
