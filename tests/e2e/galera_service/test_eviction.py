@@ -256,6 +256,7 @@ def test_two_and_five_members(members: Members) -> None:
         for size in (5, 4, 3):
             members.kill(size)
             members.synced(*range(1, size))
+        await_logged(logged, f"{EVICTED} galera-3", 1, 2)
         assert set(re.findall(f"{EVICTED} galera-(.)", logged(1) + logged(2))) == set("345")
         assert SUSPECTED not in logged(1) + logged(2)
     for number in (5, 4, 3):
