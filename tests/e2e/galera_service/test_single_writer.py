@@ -162,9 +162,14 @@ def test_the_reader_port_stays_read_only_on_the_writer(
         with session(endpoint) as client:
             return rows(client, "SELECT @@wsrep_node_name, @@transaction_read_only")
 
+    def reaches_the_writer() -> bool:
+        with suppress(pymysql.OperationalError):  # A reader that goes down loses its sessions.
+            return modes(readers)[0][0] == name
+        return False
+
     eventually("the writer", lambda: cluster.writers() == {name})
     with taken_out(members, first), taken_out(members, second):
-        eventually("no reader", lambda: modes(readers)[0][0] == name)
+        eventually("no reader", reaches_the_writer)
         with session(readers) as reader, session(port) as client:
             assert writes(client)
             assert rows(reader, "SELECT member FROM visits ORDER BY id DESC LIMIT 1") == [(name,)]
