@@ -16,7 +16,7 @@ from galera_swarm.cli.client.outputs import Outputs
 from galera_swarm.cli.operations.backup.agents import Agent, active_agent, ask_any, print_progress
 from galera_swarm.cli.operations.backup.declared import recreate_declared
 from galera_swarm.cli.operations.backup.listing import Unreplicated, not_backed_up, unreplicated
-from galera_swarm.cli.operations.backup.target import Plan, planned, target
+from galera_swarm.cli.operations.backup.target import Plan, planned, replacement, target
 from galera_swarm.cli.operations.errors import OperationError
 from galera_swarm.cli.operations.galera.evidence import Evidence, ask_all
 from galera_swarm.cli.operations.member_services import await_stopped, scale
@@ -80,7 +80,13 @@ def restore(
         first, behind = _unpacker(agents, states, plan), True
         _confirm_restore(confirm, cluster, plan, unreplicated(list(agents)))
         _settle([agent for agent in agents if states[agent.member]["swapped"]])  # abandons the earlier one
-        first.run("fetch", uuid, plan.backup, wanted, *(["no-events"] if disables_events else []))
+        words = [wanted, *(["no-events"] if disables_events else [])]
+        try:
+            first.run("fetch", uuid, plan.backup, *words)
+        except OperationError:
+            if not (other := replacement(list(agents), plan, backup or "-", wanted)):
+                raise
+            first.run("fetch", uuid, other, *words)
         states = _states(agents)
         _check_space(states, first.member, int(states[first.member].get("bytes") or 0))
     reached = states[first.member]["reached"]

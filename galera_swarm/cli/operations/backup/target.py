@@ -6,6 +6,7 @@ GTID at which it ends. A timeline is a span of the binary log within which a GTI
 """
 
 import re
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from galera_swarm.cli.operations.backup.agents import Agent, ask_any
@@ -63,6 +64,19 @@ def planned(agents: list[Agent], backup: str, wanted: str) -> Plan:
         return read_plan(answer, wanted)
     request_archiving(agents)  # the plan says so if the target is still out of reach
     return read_plan(ask_any(agents, "plan", backup, wanted), wanted)
+
+
+def replacement(agents: list[Agent], plan: Plan, backup: str, wanted: str) -> str:
+    """Return the ID of another backup that now leads to the plan's data, or nothing.
+
+    The cleanup after a backup removes one that an earlier backup and the logs make needless, even while the
+    operator confirms its restore.
+    """
+    with suppress(OperationError):
+        now = read_plan(ask_any(agents, "plan", backup, wanted), wanted)
+        if now.backup != plan.backup and (now.text, now.gtid) == (plan.text, plan.gtid):
+            return now.backup
+    return ""
 
 
 def _to_the_present(agents: list[Agent], backup: str) -> Plan:

@@ -1,7 +1,7 @@
 """The order of a restore's requests to the agents and the swarm, and above all when nothing is touched."""
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from typing import Any
 
 import pytest
@@ -116,6 +116,34 @@ def test_data_is_ready_before_any_member_stops(monkeypatch: pytest.MonkeyPatch) 
     world = World(monkeypatch)
     world.restore()
     assert world.done == [f"galera-1 fetch {UUID} bbbb2222 -", STOPPED, *SWAPS, STARTED, *END]
+
+
+@pytest.mark.parametrize(
+    ("plan_now", "is_restored"),
+    [
+        (PLANNED.replace("bbbb2222", "aaaa1111"), True),
+        (PLANNED.replace("bbbb2222", "aaaa1111").replace("1-1-", "1-1-1"), False),
+        (PLANNED, False),
+        ("fault no backup is as old as that", False),
+    ],
+    ids=["the same moment", "other data", "the same backup", "none"],
+)
+def test_an_earlier_backup_replaces_one_that_has_just_expired(
+    monkeypatch: pytest.MonkeyPatch, plan_now: str, is_restored: bool
+) -> None:
+    world = World(monkeypatch)
+
+    def fetch(_agent: Agent, *words: str) -> None:
+        world.answers["plan"] = plan_now
+        if "bbbb2222" in words:
+            message = "there is no backup bbbb2222"
+            raise OperationError(message)
+        world.done.append(words[2])
+
+    monkeypatch.setattr(Agent, "run", fetch)
+    with nullcontext() if is_restored else pytest.raises(OperationError, match="there is no backup bbbb2222"):
+        world.restore(to="2026-12-23 04:40:00")
+    assert world.done == ["aaaa1111", STOPPED, *SWAPS, STARTED, *END] * is_restored
 
 
 def test_alerts_are_silenced_while_the_members_are_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
