@@ -93,7 +93,7 @@ def test_a_restart_drains_before_it_stops_the_server(member: Member) -> None:
     member.become_primary("g1", 1)
     state, steps = member.state, []
     state.kill = lambda _pid, signal: (steps.append(signal), state.has_exited.set())
-    ServerProcess(state, log=None, drain=lambda: steps.append("drain")).restart()
+    ServerProcess(state, log=None, drain=lambda: steps.append("drain")).restart_donor()
     assert steps == ["drain", SIGTERM]
     assert state.steps_down
 
