@@ -27,7 +27,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SHELL := /bin/bash -o pipefail
 
 .DEFAULT_GOAL := help
-.PHONY: commands-after-stacks test-all test-status test-story help up down status preview rotate-key promote etcd-snapshot etcd-restore etcd-defrag test test-long test-unit test-scripts test-contract test-e2e test-galera test-services test-recovery test-members test-front test-commands test-stock test-vm bench bench-load faults lint fmt setup python venv
+.PHONY: commands-after-stacks test-all test-status test-story help up down status preview rotate-key promote etcd-snapshot etcd-restore etcd-defrag test test-long test-scripts test-e2e test-galera test-services test-recovery test-members test-front test-commands test-stock test-vm bench bench-load faults lint fmt setup python venv
 
 help: ## list the targets
 	@awk -F ':.*## ' -v clone='$(IS_CLONE)' '/^ifneq .*IS_CLONE/ { hidden = !clone } /^else/ { hidden = 0 } \
@@ -153,7 +153,7 @@ backup-copy: python ## copy new backups into a second repository (TO=/srv/backup
 ifneq ($(IS_CLONE),)
 
 # One pool with the longest parts first, so that no core waits for a part to end.
-test: venv ## the unit and contract tests, without root, Docker or Pulumi
+test: venv ## the unit tests, without root, Docker or Pulumi
 	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(QUICK_PARTS:%=unit-%)
 
 test-all: setup ## every test that has not yet passed on this source, with the faults and the VM: several hours
@@ -170,10 +170,9 @@ test-long: ## only the tests of test-e2e that are marked long
 
 # A part is one process. More parts would each import all packages again, and xdist workers would each collect all
 # tests and receive them one by one, which adds a tenth to the work.
-QUICK_PARTS := components rest contract services cli providers simulations
-UNIT_PARTS := $(filter-out contract,$(QUICK_PARTS))
-# These spend their time in other processes: bash, iptables, make, pip, mypy and whole programs.
-SCRIPT_PARTS := projects host aerospike
+QUICK_PARTS := components services rest cli providers simulations
+# These spend their time in other processes and servers: bash, iptables, make, pip, mypy and the sandbox's API.
+SCRIPT_PARTS := projects host contract aerospike
 PARTS := $(QUICK_PARTS) $(SCRIPT_PARTS)
 UNIT_projects := $(addprefix tests/unit/,launcher/test_real_projects.py docs/test_own_program.py \
 	components/existing/test_hetzner_example.py cli/commands/test_make.py ci/test_script.py)
@@ -188,18 +187,12 @@ UNIT_cli := tests/unit/cli $(NO_SCRIPTS)
 UNIT_providers := tests/unit/providers
 UNIT_contract := tests/contract --ignore $(UNIT_aerospike)
 
-test-unit: venv ## the unit tests of the Python code, without Docker or Pulumi
-	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(UNIT_PARTS:%=unit-%)
-
-test-scripts: venv ## the slow tests of real processes: shell scripts, the firewall, make, installed projects, fake Aerospike nodes
+test-scripts: venv ## the slow tests of real processes: shell scripts, the firewall, make, installed projects, the sandbox's API, fake Aerospike nodes
 	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(SCRIPT_PARTS:%=unit-%)
 
 .PHONY: $(PARTS:%=unit-%)
 $(PARTS:%=unit-%): unit-%:
 	@$(VENV)/python -m pytest -q $(IN_MEMORY) $(UNIT_$*) | (trap "" INT; exec sed -u 's/^/$*: /')
-
-test-contract: venv ## the SoftLayer provider and stock client against the sandbox's API, without Docker
-	@$(VENV)/python -m pytest -q -n $(WORKERS) $(IN_MEMORY) $(UNIT_contract)
 
 # A selection need not match in every part, so the parts note in the file MATCHED that they ran a test.
 test-e2e: ## the end-to-end tests, with real Pulumi, swarm and SQL (E2E="-k name" selects)
@@ -292,7 +285,7 @@ fmt: venv ## format the code and apply automatic fixes
 
 else
 
-test test-all test-status test-story test-long test-unit test-scripts test-contract test-e2e test-galera test-services test-recovery test-members test-front test-commands test-stock test-vm faults soak bench bench-load lint fmt docs:
+test test-all test-status test-story test-long test-scripts test-e2e test-galera test-services test-recovery test-members test-front test-commands test-stock test-vm faults soak bench bench-load lint fmt docs:
 	@echo 'make $@ works in a clone of the repository, which has the tests; to check a project, run: make preview' >&2; exit 1
 
 endif

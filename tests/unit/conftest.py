@@ -1,6 +1,6 @@
 """Properties are judged by what holds, not by how fast this machine was at that moment.
 
-`make test-unit` searches a few random examples each time, other ones at every run, so that people run it;
+`make test` searches a few random examples each time, other ones at every run, so that people run it;
 with GALERA_SWARM_THOROUGH=1 it searches many.
 """
 
