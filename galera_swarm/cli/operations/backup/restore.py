@@ -10,6 +10,7 @@ may have written to it. Then the same command is a new restore, and only `--resu
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 
 from galera_swarm.cli.client.members import members_of
 from galera_swarm.cli.client.outputs import Outputs
@@ -80,13 +81,8 @@ def restore(
         first, behind = _unpacker(agents, states, plan), True
         _confirm_restore(confirm, cluster, plan, unreplicated(list(agents)))
         _settle([agent for agent in agents if states[agent.member]["swapped"]])  # abandons the earlier one
-        words = [wanted, *(["no-events"] if disables_events else [])]
-        try:
-            first.run("fetch", uuid, plan.backup, *words)
-        except OperationError:
-            if not (other := replacement(list(agents), plan, backup or "-", wanted)):
-                raise
-            first.run("fetch", uuid, other, *words)
+        find_other = partial(replacement, list(agents), plan, backup or "-", wanted)
+        _fetch(first, uuid, plan, [wanted, *(["no-events"] if disables_events else [])], find_other)
         states = _states(agents)
         _check_space(states, first.member, int(states[first.member].get("bytes") or 0))
     reached = states[first.member]["reached"]
@@ -109,6 +105,16 @@ def restore(
     if unarchived:
         done = f"{cluster} is restored to the end of its archive"
         raise PartlyDoneError(done, [unarchived])
+
+
+def _fetch(first: Agent, uuid: str, plan: Plan, words: Sequence[str], find_other: Callable[[], str]) -> None:
+    """Prepare the plan's data, from another backup if the planned one has expired meanwhile."""
+    try:
+        first.run("fetch", uuid, plan.backup, *words)
+    except OperationError:
+        if not (other := find_other()):
+            raise
+        first.run("fetch", uuid, other, *words)
 
 
 def _refuse_to_drop_writes(agents: Sequence[Agent], states: States, plan: Plan) -> None:
