@@ -1,8 +1,10 @@
 """The sandbox in tests: starting it, its orders, and the containers that are its servers."""
 
 import fcntl
+import http.client
 import json
 import os
+import socket
 import subprocess
 import sys
 import urllib.request
@@ -20,6 +22,7 @@ from galera_swarm.settings.model.servers import DEFAULT_OS
 
 ROOT = Path(__file__).resolve().parents[2]
 CONTROL = "http://127.0.0.1:18080/control"
+_DOCKER_SOCKET = "/var/run/docker.sock"
 _LOCKS = ROOT / ".tools"
 #: Exists if a test run started the sandbox.
 _BROUGHT_UP = _LOCKS / "e2e-sandbox"
@@ -160,13 +163,24 @@ def docker(*words: str, timeout: float = 60) -> str:
     return done.stdout.strip()
 
 
+def inspect_container(name: str) -> Any:
+    """Return what `docker inspect` prints. Tests poll this, and each start of `docker` takes 40 ms of CPU."""
+    connection = http.client.HTTPConnection("docker")
+    with socket.socket(socket.AF_UNIX) as connection.sock:
+        connection.sock.settimeout(60)
+        connection.sock.connect(os.environ.get("DOCKER_HOST", "").removeprefix("unix://") or _DOCKER_SOCKET)
+        connection.request("GET", f"/containers/{name}/json")
+        answer = connection.getresponse()
+        record = json.load(answer)
+    assert answer.status == http.HTTPStatus.OK, f"docker inspect {name}: {record}"
+    return record
+
+
 def node_container(hostname: str) -> str:
     """Return the id of the container that is the server of that name."""
     numbers = [guest["id"] for guest in control("guests") if guest["hostname"] == hostname]
     assert len(numbers) == 1, f"{len(numbers)} servers are called {hostname}"
-    found = docker("ps", "-aq", "--filter", "label=galera-swarm.sandbox", "--filter", f"name=-{numbers[0]}$")
-    assert found, f"no container for server {hostname}"
-    return found.split()[0]
+    return str(inspect_container(checkout_layout().container(numbers[0]))["Id"][:12])
 
 
 def on_node(hostname: str, command: str) -> str:

@@ -24,7 +24,7 @@ from galera_swarm.services.agent_common.login import ALLOW_DDL
 from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.database import Database
 from providers.backup.tools import python_command
-from tests.e2e.cloud import alone, build_image
+from tests.e2e.cloud import alone, build_image, inspect_container
 from tests.e2e.ledger import AS_ON_THE_WRITER, Connection
 from tests.member_scripts import program_dir
 
@@ -63,8 +63,7 @@ def python_volume() -> str:
 
 
 def address_of(container: str, network: str) -> str:
-    networks = json.loads(docker("inspect", "--format", "{{json .NetworkSettings.Networks}}", container))
-    return str(networks[network]["IPAddress"])
+    return str(inspect_container(container)["NetworkSettings"]["Networks"][network]["IPAddress"])
 
 
 def eventually(what: str, ask: Callable[[], bool], seconds: float = LIMIT_SECONDS) -> float:
@@ -264,7 +263,7 @@ class Members:
         return "\n".join(line for line in self.log(n).splitlines() if line.startswith("galera-swarm:"))
 
     def running(self, n: int) -> bool:
-        return docker("inspect", "--format", "{{.State.Running}}", self.name(n)) == "true"
+        return bool(inspect_container(self.name(n))["State"]["Running"])
 
     def address(self, n: int) -> str:
         return address_of(self.name(n), self.prefix)
