@@ -21,11 +21,13 @@ from galera_swarm.services.replication.replication_agent.server import Login, Se
 from galera_swarm.settings import binary_log
 from galera_swarm.settings.model.backup import Backup
 from galera_swarm.settings.model.replication import ReplicationSource
+from galera_swarm.settings.writers import WRITERS_VARIABLE
 from providers.replication import PROGRAM, AgentReport, holders_report
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import Members, docker, eventually
 
 IMAGE = "mariadb:11.8"
+ONE_WRITER = f"{WRITERS_VARIABLE}=one"
 
 
 @dataclass
@@ -53,8 +55,9 @@ class Followers:
         )
         self.stop(*numbers)
         domain = binary_log.cluster_domain((of.scratch / "user.cnf").read_text())
+        has_one_writer = ONE_WRITER in of.settings
         (of.scratch / "replication").write_text(
-            agent_config(given, of.password, None, declared=[], domain=domain)
+            agent_config(given, of.password, None, declared=[], domain=domain, has_one_writer=has_one_writer)
         )
         (of.scratch / "replication.sh").write_text(agent_bundle())
         for n in numbers:
@@ -145,14 +148,16 @@ class Followers:
 
 
 @contextmanager
-def cluster(scratch: Path, *numbers: int, server_id: int | None, later: bool = False) -> Iterator[Followers]:
+def cluster(
+    scratch: Path, *numbers: int, server_id: int | None, later: bool = False, settings: Sequence[str] = ()
+) -> Iterator[Followers]:
     """Yield synced members with a binary log, and no agents yet.
 
-    later: a rolling restart has turned the log on.
+    later: a rolling restart has turned the log on. settings: as for `Members`.
     """
     for image in (IMAGE, Backup().agent_image):
         build_image(image)
-    members = Members(scratch=scratch, image=IMAGE)
+    members = Members(scratch=scratch, image=IMAGE, settings=settings)
     options = binary_log.server_options("", server_id=server_id, is_replica=True)
     (scratch / "user.cnf").write_text("" if later else options)
     made = Followers(members)

@@ -6,8 +6,8 @@ import pytest
 
 from galera_swarm.services.replication.replication_agent.errors import SqlError
 from providers.galera.accounts import password_hash
-from tests.e2e.galera_service.followers import Followers, Shop, cluster
-from tests.e2e.galera_service.members import docker, eventually
+from tests.e2e.galera_service.followers import ONE_WRITER, Followers, Shop, cluster
+from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, docker, eventually
 from tests.e2e.galera_service.sources import Source, source_server
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -30,7 +30,8 @@ def defined_by(role: str, name: str) -> list[str]:
 
 @pytest.fixture(scope="module")
 def target(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Followers]:
-    with cluster(tmp_path_factory.mktemp("target"), *ALL, server_id=1000, later=True) as made:
+    scratch, defaults = tmp_path_factory.mktemp("target"), (ONE_WRITER, *DEFAULT_TIMEOUTS)
+    with cluster(scratch, *ALL, server_id=1000, later=True, settings=defaults) as made:
         yield made
 
 
@@ -236,7 +237,8 @@ def _is_read_only(source: Source) -> bool:
 def test_the_cutover_loses_nothing_and_starts_the_events(target: Followers, source: Source) -> None:
     own_ticks = "SELECT COUNT(*) FROM shop.ticks WHERE origin = 1000"
     assert target.members.sql(1, own_ticks) == ((0,),)
-    with Shop(Shop.at(source.address), Shop.at(target.members.address(1))) as shop:
+    (writer,) = (n for n in ALL if "writer" in target.members.ask(n, "status")["facts"])
+    with Shop(Shop.at(source.address), Shop.at(target.members.address(writer))) as shop:
         target.cut_over()
         shop.progresses(on=1)
     print(f"longest write pause: {shop.longest_pause:.1f} s")
@@ -244,6 +246,7 @@ def test_the_cutover_loses_nothing_and_starts_the_events(target: Followers, sour
     assert source.sql("SELECT @@read_only, @@event_scheduler") == [(1, "OFF")]
     eventually("events run here", lambda: target.members.sql(1, own_ticks) != ((0,),))
     for n in ALL:
+        assert target.members.sql(n, "SELECT @@read_only") == ((int(n != writer),),)
         target.members.sql(n, f"INSERT INTO shop.ticks (origin) VALUES ({n})")
         assert target.members.sql(n, "SHOW SLAVE STATUS") == ()
     assert "ALL PRIVILEGES" in str(target.members.sql(1, "SHOW GRANTS"))
