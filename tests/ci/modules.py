@@ -61,7 +61,10 @@ def _supervisor(*modules: str) -> str:
     return " ".join(f"services/supervisor/{module}" for module in modules)
 
 
-_AGENT = "services/backup/ services/agent_common/ tests/e2e/galera_service/backups.py"
+_AGENT = (
+    "services/backup/ services/agent_common/ tests/e2e/galera_service/backups.py"
+    " tests/e2e/galera_service/restic_keys.py"
+)
 _FAKE_CLOCKS = "tests/e2e/galera_service/faketime/ tests/e2e/galera_service/degraded_backups.py"
 _BACKUP = "components/backup/ providers/backup operations/backup/"
 _PARTIAL = " ".join(

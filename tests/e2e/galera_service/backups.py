@@ -25,6 +25,7 @@ from providers.ssh import Completed, Session, Target
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import NOTES, SERVICE, Ledger, Members, docker, eventually
 from tests.e2e.galera_service.random_sql import rows
+from tests.e2e.galera_service.restic_keys import cheapen_keys
 from tests.member_scripts import program_dir
 
 SCRIPTS = SERVICE.parent / "backup"
@@ -127,6 +128,8 @@ class Agents:
                 "--env=PYTHONPATH=/opt",
             ),
             *(f"--volume={of.scratch}/secrets:/run/secrets:ro", f"--volume={of.scratch}/store:/store"),
+            # Shared, or each new container would spend seconds on compiling.
+            f"--volume={of.scratch}/bytecode:/run/galera-swarm-backup/bytecode",
             f"--volume={of.scratch}/user.cnf:/etc/mysql/conf.d/50-user.cnf:ro",
             *(f"--env=GALERA_MEMBER=galera-{n}", f"--env=GALERA_PEERS={of.prefix}-peers"),
             "--env=GALERA_CLUSTER_NAME=t",
@@ -184,9 +187,16 @@ class Agents:
         return {words[0]: int(words[2]) for words in notes}
 
     def await_first_test(self) -> None:
-        """Waits for the restore test that follows the first backup; both start by themselves."""
+        """Waits for the restore test that follows the first backup; both start by themselves.
+
+        From then on, a repository in the local directory is quick to open.
+        """
         self.until("the first restore test", lambda: not {"proof", "unproven"}.isdisjoint(self.noted()), 240)
         assert "proof" in self.noted(), self.do(1, "ask", "notebook")
+        self.cheapen()
+
+    def cheapen(self, directory: str = "") -> None:
+        cheapen_keys(self.members.scratch / "store" / directory, PASSWORD)
 
     def follow_a_restore(self) -> None:
         """Waits for the backup that follows a restore by itself."""
@@ -232,6 +242,9 @@ class Agents:
     def reach(self) -> datetime:
         """Return the latest time that can be restored."""
         return self.backups(1)[0].until
+
+    def await_reach(self, moment: datetime, seconds: float = 60) -> None:
+        self.until(f"the archive reaches {moment}", lambda: self.reach() > moment, seconds)
 
     def backups(self, n: int) -> list[Stored]:
         question = "windows" if self.services == SERVICE.parent else "backups"

@@ -7,7 +7,7 @@ import threading
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pymysql
@@ -92,7 +92,7 @@ def test_a_table_dropped_under_its_clients_comes_back_as_it_was_a_second_before(
         backed_up.sql(1, "DROP TABLE ledger.rows_")
         late = rows(ledger, until)
         backed_up.sql(1, "CREATE TABLE ledger.late (i INT PRIMARY KEY)")
-        eventually("the log is in the store", lambda: agents.reach() > moment, 60)
+        agents.await_reach(moment)
         restored(backed_up, agents, monkeypatch, to=f"{moment:%Y-%m-%d %H:%M:%S}")
         before = len(ledger.acknowledged)
         eventually("the clients write again", lambda: len(ledger.acknowledged) > before + 10)
@@ -214,28 +214,27 @@ def test_clients_leave_before_and_come_back_afterwards(backed_up: Members, agent
 
 @pytest.mark.long
 def test_the_archive_is_never_a_minute_behind_clients_that_write(backed_up: Members, agents: Agents) -> None:
-    """At a stack's intervals, with a backup and its cleanup in between."""
+    """At a stack's intervals and with restic's own key, during a backup, its cleanup and two more rounds."""
+    restic, password = "/opt/restic/restic -r /store --retry-lock=1m", "/run/secrets/backup_password"
+    docker(
+        "exec", agents.name(1), *f"{restic} -p {password} key passwd --new-password-file={password}".split()
+    )
     agents.start(1, 2, 3, more=["BACKUP_ARCHIVE_SECONDS=20"])
-    assert agents.run(3, "take")[0] == "0"
-    behind = 0.0
+    behind, tidied = 0.0, None
     with writing(backed_up):
-        begun = datetime.now(UTC)
-        eventually("the log is in the store", lambda: agents.reach() > begun, 60)
-        reach = agents.reach()
-        for seconds, job in ((50, "take"), (110, "")):
-            until = time.monotonic() + seconds
-            while time.monotonic() < until:
-                newer = agents.reach()
-                # Until this answer, only the previous answer's moment may have been restorable.
-                behind = max(behind, (datetime.now(UTC) - reach).total_seconds())
-                reach = newer
-                time.sleep(1)
-            if job:
-                agents.do(3, "start", job)
+        reach = begun = datetime.now(UTC)
+        agents.do(3, "start", "take")
+        while not tidied or reach < tidied + timedelta(seconds=30):
+            time.sleep(2)
+            newer, now = agents.reach(), datetime.now(UTC)
+            # Until this answer, only the previous answer's moment may have been restorable.
+            behind, reach = max(behind, (now - reach).total_seconds()), max(newer, begun)
+            assert behind < 60
+            if not tidied and (taken := agents.do(3, "look", "take", "1")).split()[0] != "running":
+                assert taken.startswith("0\n"), taken
+                tidied = None if "untidy" in backed_up.inside(3, f"ls {NOTES}/backup") else now
     print(f"{behind:.0f} s of transactions at most were not in the store")
-    assert agents.do(3, "look", "take", "1").startswith("0\n")
-    agents.start(1, 2, 3)
-    assert behind < 60
+    agents.cheapen()
 
 
 @pytest.mark.long
@@ -244,8 +243,8 @@ def test_backups_come_by_themselves(backed_up: Members, agents: Agents) -> None:
     before, now = agents.backups(1)[0].at, datetime.now(UTC)
     agents.schedule = expanded("* * * * *")
     agents.start(1, 2, 3)
-    eventually("a backup that nobody asked for", lambda: agents.backups(1)[0].at > before, 200)
-    eventually(
+    agents.until("a backup that nobody asked for", lambda: agents.backups(1)[0].at > before, 200)
+    agents.until(
         "a scheduled restore test",
         lambda: any(backup.proven and backup.proven > now for backup in agents.backups(1)),
         400,

@@ -9,7 +9,7 @@ import pytest
 from galera_swarm.cli.operations.backup.extract import extract, read_request
 from tests.e2e.galera_service.backups import PASSWORD, Agents, restored
 from tests.e2e.galera_service.bucket import CREDENTIALS, READ_ONLY_CREDENTIALS, s3_storage
-from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
+from tests.e2e.galera_service.members import Ledger, Members, docker
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 
@@ -52,7 +52,7 @@ def test_a_bucket_has_all_that_a_restore_needs_and_damage_in_it_is_found(
         moment = datetime.fromtimestamp(int(time.time()), UTC)
         time.sleep(1.1)
         backed_up.sql(1, "DROP TABLE ledger.rows_")
-        eventually("the log is in the store", lambda: agents.reach() > moment, 60)
+        agents.await_reach(moment)
 
         packs = [path for path, size in storage.objects("/buckets/shop/a/c/data") if size > 50_000]
         whole = {path: storage.read(path) for path in packs}

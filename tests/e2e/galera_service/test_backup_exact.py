@@ -68,12 +68,6 @@ def agents(pair: Members, request: pytest.FixtureRequest) -> Iterator[Agents]:
         made.close()
 
 
-def succeeds(agents: Agents, n: int, *job: str) -> str:
-    status, output = agents.run(n, *job)
-    assert status == "0", output
-    return output
-
-
 def test_random_statements_are_restored_to_random_transactions(pair: Members, agents: Agents) -> None:
     """GALERA_SWARM_SEED chooses others."""
     seen: dict[str, dict[str, object]] = {}
@@ -83,7 +77,7 @@ def test_random_statements_are_restored_to_random_transactions(pair: Members, ag
         for step in range(150):
             dice.roll()
             if step == 60:
-                succeeds(agents, 2, "take")
+                agents.succeeds(2, "take")
                 # The archiving member's files list a further domain from now on.
                 with pair.unrestricted(1, 2):
                     pair.sql(2, "CREATE TABLE mysql.visits (i INT) ENGINE = Aria")
@@ -94,7 +88,7 @@ def test_random_statements_are_restored_to_random_transactions(pair: Members, ag
     for gtid, then in seen.items():
         with agents.fetched(gtid) as restored:
             assert everything(restored) == then, f"seed {SEED}, at {gtid}"
-    succeeds(agents, 2, "prove", "-")
+    agents.succeeds(2, "prove", "-")
     pair.sql(1, "DROP DATABASE dice")
 
 
@@ -177,9 +171,9 @@ def test_the_restore_test_covers_every_table_and_the_whole_archive(pair: Members
     with pair.unrestricted(1, 2):
         pair.sql(1, f"CREATE TABLE {odd}.visits (i INT) ENGINE = MyISAM")
     assert agents.do(1, "ask", "unreplicated") == json.dumps([["o'd d", "visits", "MyISAM"]])
-    succeeds(agents, 2, "take")
-    assert f"{len(NAMES) + 4} tables checked, rows of {len(NAMES) + 2} compared;" in succeeds(
-        agents, 2, "prove", "-"
+    agents.succeeds(2, "take")
+    assert f"{len(NAMES) + 4} tables checked, rows of {len(NAMES) + 2} compared;" in agents.succeeds(
+        2, "prove", "-"
     )
 
     # A row that the cluster has and the archive lacks, long after the backup.
@@ -194,7 +188,7 @@ def test_the_restore_test_covers_every_table_and_the_whole_archive(pair: Members
     status, output = agents.run(2, "prove", "-")
     assert (status, f"cannot be replayed past {good}" in output) == ("1", True), output
     assert "\tfailed\t" in agents.do(1, "ask", "health")
-    succeeds(agents, 2, "take")
+    agents.succeeds(2, "take")
     agents.until(
         "the test of the next backup", lambda: "\tfailed\t" not in agents.do(1, "ask", "health"), 240
     )
@@ -217,7 +211,7 @@ def test_a_restic_that_was_killed_with_its_lock_blocks_nothing(pair: Members, ag
     )
     with agents.fetched("backup") as restored:
         assert rows(restored, "SELECT 1") == [(1,)]
-    succeeds(agents, 2, "take")
+    agents.succeeds(2, "take")
     agents.archived()
 
 
@@ -237,7 +231,7 @@ def test_one_statement_of_500_mb_is_replayed_in_the_default_memory(pair: Members
     for start in range(0, 64_000, 8000):
         numbers = f"large.seq_{start + 1}_to_{start + 8000}"
         pair.sql(1, f"INSERT INTO large.t SELECT seq, 0, REPEAT(MD5(seq), 125) FROM {numbers}", 600)
-    succeeds(agents, 2, "take")
+    agents.succeeds(2, "take")
     pair.sql(1, "UPDATE large.t SET archived = 1", 900)
     eventually(
         "the log", lambda: max(int(str(row[1])) for row in pair.sql(2, "SHOW BINARY LOGS")) > 500e6, 600
@@ -268,7 +262,8 @@ def test_a_repository_of_a_release_is_restored_whole(
         for step in range(60):
             dice.roll()
             if step == 20:
-                succeeds(agents, 2, "take")
+                agents.succeeds(2, "take")
+                agents.cheapen(release)
             if step in (40, 59):
                 seen[last_gtid(pair)] = everything(connection)
     agents.archived()
@@ -285,4 +280,4 @@ def test_a_repository_of_a_release_is_restored_whole(
     run(pair, "SET sql_log_bin = 0", "CREATE TABLE dice.later (i INT PRIMARY KEY)", n=2)
     with agents.fetched(agents.archived(), listed[0].id) as restored:
         assert rows(restored, "SHOW TABLES FROM dice LIKE 'later'")
-    assert "compared" in succeeds(agents, 2, "prove", listed[0].id)
+    assert "compared" in agents.succeeds(2, "prove", listed[0].id)

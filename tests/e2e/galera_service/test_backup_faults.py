@@ -62,7 +62,7 @@ def test_the_member_dies_in_the_middle(backed_up: Members, agents: Agents) -> No
         assert len(agents.backups(1)) == before
         assert agents.do(1, "ask", "turn") == "galera-2"
         moment = datetime.now(UTC)
-        eventually("the next member archives the log", lambda: agents.reach() > moment, 90)
+        agents.await_reach(moment, 90)
         backed_up.start(3)
         status, output = agents.run(2, "take")
         assert status == "0", output
@@ -110,7 +110,7 @@ def test_a_member_keeps_the_rest_of_the_disk_that_it_shares_with_the_repository(
     backed_up: Members, agents: Agents
 ) -> None:
     before = agents.backups(1)
-    agents.start(1, 2, 3, more=["BACKUP_FREE_PERCENT=100"])
+    agents.start(1, 3, more=["BACKUP_FREE_PERCENT=100"])
     agents.start(2, more=["BACKUP_FREE_PERCENT=100", "BACKUP_STORE_DIR=/store"])  # the one that sees the disk
     try:
         eventually("it is known", lambda: "\nroom\t" in "\n" + agents.do(1, "ask", "notebook"), 60)
@@ -118,7 +118,7 @@ def test_a_member_keeps_the_rest_of_the_disk_that_it_shares_with_the_repository(
         assert (status, "beside galera-2, has only" in output) == ("1", True), output
         moment = datetime.now(UTC)
         with writing(backed_up):
-            eventually("the log goes on", lambda: agents.reach() > moment, 60)
+            agents.await_reach(moment)
     finally:
         agents.start(1, 2, 3, more=["BACKUP_STORE_DIR=/store"])
     eventually("there is room again", lambda: "\nroom\t" not in agents.do(1, "ask", "notebook"), 60)
@@ -185,7 +185,7 @@ def test_the_archiving_member_is_replaced(backed_up: Members, agents: Agents) ->
         backed_up.synced(1, 2, 3)
         agents.start(archiver)
         moment = datetime.now(UTC)
-        eventually("the log goes on", lambda: agents.reach() > moment, 90)
+        agents.await_reach(moment, 90)
     assert agents.noted().get("gap") == earlier
 
 
