@@ -194,7 +194,7 @@ MODULES = (
     Module("galera_service/backup_history", 9, 29, _AGENT),
     Module("galera_service/backup_proof", 6, 31, f"{_AGENT} operations/backup/restore.py"),
     Module("galera_service/backup_replicated", 6, 20, _AGENT),
-    Module("galera_service/consistency", 6, 14, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
+    Module("galera_service/consistency", 6, 19, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
     Module(
         "galera_service/resync",
         3,
@@ -292,7 +292,7 @@ MODULES = (
     Module("galera_service/partial_restore", 5, 23, _PARTIAL),
     Module("galera_service/percona", 1, 1, _supervisor("flavors/percona")),
     Module("galera_service/recovery", 7, 11, _RECOVERY),
-    Module("galera_service/replication", 4, 19, f"{_REPLICATION} {_supervisor('standby', 'demotion')}"),
+    Module("galera_service/replication", 4, 14, f"{_REPLICATION} {_supervisor('standby', 'demotion')}"),
     Module("galera_service/replication_mysql", 7, 20, _REPLICATION),
     Module("galera_service/replication_exact", 4, 20, _REPLICATION),
     Module("galera_service/replication_managed", 3, 19, _MANAGED),
