@@ -29,6 +29,7 @@ def site(running_sandbox: None) -> Iterator[Site]:
     try:
         made.deploy()
         write(made)
+        await_rows(made)  # the first member may create the table later than the one that was asked
         has_repository = "find /var/lib/docker/repository -name config"
         await_condition("a repository", lambda: bool(made.servers()[0].run(has_repository)), 420, every=2)
         yield made
