@@ -87,7 +87,7 @@ class Site:
             # A power cut needs a filesystem that the kernel can shut down. Most cannot do that with btrfs.
             if not re.search(r" btrfs_(ioctl_)?shutdown\b", Path("/proc/kallsyms").read_text()):
                 own["host.dataDisk.filesystem"] = "ext4"
-            for key, value in (self.settings | own).items():
+            for key, value in (own | self.settings).items():
                 stack.set(key, value)
             stack.run("init")
         if self.commit:
