@@ -63,28 +63,8 @@ def test_a_power_cut_while_a_container_starts(site: Site) -> None:
     assert "restarting Docker" not in again.stdout + again.stderr
 
 
-def test_a_firewall_script_that_deletes_all_chains(site: Site) -> None:
-    spared, running, stopped = site.servers()
-    daemon = spared.run("cat /run/docker.pid")
-    for victim in (running, stopped):
-        victim.run(FLUSH_FILTER)
-    await_condition(
-        "the stack's rules",
-        lambda: all("GALERA-SWARM" in victim.run("iptables -w -S INPUT") for victim in (running, stopped)),
-        30,
-    )
-    stopped.run("docker stop -t 120 $(docker ps -qf name=galera-)")
-    assert f"{stopped.name}: Docker's iptables chains are gone" in site.command("preview").stdout
-    repaired = site.up()
-    shown = repaired.stdout + repaired.stderr
-    assert repaired.returncode == 0, shown
-    steps = re.findall(r"^(?:(\S+): restarting Docker.*|waiting for (\S+))$", shown, re.MULTILINE)
-    assert steps == [(stopped.name, ""), ("", stopped.name), (running.name, ""), ("", running.name)], shown
-    assert site.cluster.synced()
-    assert spared.run("cat /run/docker.pid") == daemon
-
-
 def test_most_managers_stop_on_full_disks(site: Site) -> None:
+    """Precedes any restart of Docker on these servers, after which their managers recover by themselves."""
     servers = site.servers()
     asks_error = "timeout 5 docker info -f '{{.Swarm.Error}}' || true"
     write = "head -c 400000 /dev/urandom | timeout 5 docker config create c$(date +%s%N) -"
@@ -106,6 +86,27 @@ def test_most_managers_stop_on_full_disks(site: Site) -> None:
     await_condition(
         "all managers to rejoin", lambda: all("Leader" in server.run(nodes) for server in servers), 120
     )
+
+
+def test_a_firewall_script_that_deletes_all_chains(site: Site) -> None:
+    spared, running, stopped = site.servers()
+    daemon = spared.run("cat /run/docker.pid")
+    for victim in (running, stopped):
+        victim.run(FLUSH_FILTER)
+    await_condition(
+        "the stack's rules",
+        lambda: all("GALERA-SWARM" in victim.run("iptables -w -S INPUT") for victim in (running, stopped)),
+        30,
+    )
+    stopped.run("docker stop -t 120 $(docker ps -qf name=galera-)")
+    assert f"{stopped.name}: Docker's iptables chains are gone" in site.command("preview").stdout
+    repaired = site.up()
+    shown = repaired.stdout + repaired.stderr
+    assert repaired.returncode == 0, shown
+    steps = re.findall(r"^(?:(\S+): restarting Docker.*|waiting for (\S+))$", shown, re.MULTILINE)
+    assert steps == [(stopped.name, ""), ("", stopped.name), (running.name, ""), ("", running.name)], shown
+    assert site.cluster.synced()
+    assert spared.run("cat /run/docker.pid") == daemon
 
 
 def test_a_task_that_a_worker_got_on_a_full_disk(site: Site) -> None:
