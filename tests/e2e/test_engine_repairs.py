@@ -109,12 +109,20 @@ def test_a_firewall_script_that_deletes_all_chains(site: Site) -> None:
     assert spared.run("cat /run/docker.pid") == daemon
 
 
-def test_a_task_that_a_worker_got_on_a_full_disk(site: Site) -> None:
-    if "btrfs" not in site.servers()[0].run("findmnt -no FSTYPE /var/lib/docker"):
-        pytest.skip("a full ext4 still lets Docker overwrite its store of tasks")
+@pytest.fixture(scope="module")
+def servers(site: Site) -> list[Server]:
+    """The three managers. From now on they also run etcd, and a fourth server is a worker."""
+    bring_images(Etcd().image, timeout=1500)
+    site.stack.set("etcd.enabled", True)
     site.stack.set("servers.count", 4)
     site.repeat_up(times=1)
-    manager, *_, victim = site.servers()
+    return site.servers()[:3]
+
+
+def test_a_task_that_a_worker_got_on_a_full_disk(site: Site, servers: list[Server]) -> None:
+    manager, victim = servers[0], site.servers()[-1]
+    if "btrfs" not in victim.run("findmnt -no FSTYPE /var/lib/docker"):
+        pytest.skip("a full ext4 still lets Docker overwrite its store of tasks")
     manager.run("docker service scale galera-4=0")
     await_condition("its member to stop", lambda: not victim.run("docker ps -qf name=galera-"), 120)
     try:
@@ -127,15 +135,6 @@ def test_a_task_that_a_worker_got_on_a_full_disk(site: Site) -> None:
     assert repaired.returncode == 0, repaired.stdout + repaired.stderr
     assert f"{victim.name}: Docker has lost a task" in repaired.stdout + repaired.stderr
     assert site.cluster.synced()
-
-
-@pytest.fixture(scope="module")
-def servers(site: Site) -> list[Server]:
-    """The first three servers, which from now on also run etcd."""
-    bring_images(Etcd().image, timeout=1500)
-    site.stack.set("etcd.enabled", True)
-    site.repeat_up(times=1)
-    return site.servers()[:3]
 
 
 def started(server: Server, service: str) -> str:
