@@ -171,20 +171,24 @@ test-long: ## only the tests of test-e2e that are marked long
 # A part is one process. More parts would each import all packages again, and xdist workers would each collect all
 # tests and receive them one by one, which adds a tenth to the work.
 QUICK_PARTS := components services rest cli providers simulations
-# These spend their time in other processes and servers: bash, iptables, make, pip, mypy and the sandbox's API.
-SCRIPT_PARTS := projects host contract aerospike
+# These spend their time in other processes and servers: bash, iptables, make, pip, apt, mypy and the sandbox's API.
+SCRIPT_PARTS := projects host contract aerospike processes
 PARTS := $(QUICK_PARTS) $(SCRIPT_PARTS)
 UNIT_projects := $(addprefix tests/unit/,launcher/test_real_projects.py docs/test_own_program.py \
 	components/existing/test_hetzner_example.py cli/commands/test_make.py ci/test_script.py)
 UNIT_host := tests/unit/components/host
 UNIT_aerospike := tests/contract/aerospike
-NO_SCRIPTS := $(addprefix --ignore ,$(UNIT_projects) $(UNIT_host))
+UNIT_processes := $(addprefix tests/unit/,cli/commands/test_streams.py cli/operations/test_docker_client.py \
+	launcher/test_own_program.py sandbox_nodes/test_apt.py workstation/test_proxies.py workstation/test_suitable_python.py \
+	providers/galera/test_bootstrap.py providers/galera/test_init_scripts.py providers/galera/test_tried_configuration.py \
+	providers/consul/test_agent_volume.py docs/test_manual.py)
+NO_SCRIPTS := $(addprefix --ignore ,$(UNIT_projects) $(UNIT_host) $(UNIT_processes))
 UNIT_components := tests/unit/components $(NO_SCRIPTS)
 UNIT_rest := tests/unit $(addprefix --ignore tests/unit/,components services cli providers) $(NO_SCRIPTS)
 UNIT_simulations := $(addprefix tests/unit/services/supervisor/,recovery_simulation test_simulation.py)
 UNIT_services := tests/unit/services $(addprefix --ignore ,$(UNIT_simulations))
 UNIT_cli := tests/unit/cli $(NO_SCRIPTS)
-UNIT_providers := tests/unit/providers
+UNIT_providers := tests/unit/providers $(NO_SCRIPTS)
 UNIT_contract := tests/contract --ignore $(UNIT_aerospike)
 
 test-scripts: venv ## the slow tests of real processes: shell scripts, the firewall, make, installed projects, the sandbox's API, fake Aerospike nodes
