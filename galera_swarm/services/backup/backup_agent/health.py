@@ -2,7 +2,7 @@
 
 It is judged from `notes`, the rows of the agents' shared table (notebook.py). `born` is when backups were
 enabled, `place` when the repository was found, and `full` the last backup. The last restore test passed
-(`proof`), failed (`unproven`), lacked space (`untested`) or left tables out (`partial`).
+(`proof`), failed (`unproven`), could not run (`untested`) or left tables out (`partial`).
 """
 
 from collections.abc import Sequence

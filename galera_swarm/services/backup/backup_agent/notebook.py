@@ -19,7 +19,7 @@ room      the repository's disk is nearly full: PERCENT REASON
 nologs    this member cannot archive: REASON
 proof     the last restore test passed: BACKUP and details
 unproven  it failed: REASON
-untested  it could not run for lack of space: REASON
+untested  it lacked space, or the repository did not answer: REASON
 partial   the last one that passed compared only some tables: REASON
 due       a backup is due at once: REASON
 unlogged  a checksum of what the binary log does not record (plugins.py)

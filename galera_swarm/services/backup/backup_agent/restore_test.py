@@ -7,7 +7,7 @@ reads a part of the repository, each time the next one.
 
 A window is the archived log from one backup to the next. Each window's result is stored as a `proof`
 snapshot. The whole test's result is a row in the notebook, the agents' shared table: `proof` (passed),
-`unproven` (failed), `untested` (no space) or `partial`. The row `due` requests a new backup.
+`unproven` (failed), `untested` (could not run) or `partial`. The row `due` requests a new backup.
 """
 
 import time
@@ -26,7 +26,7 @@ from .notebook import is_claimed
 from .plan import Target, plan, shortfall, utc_text, walk
 from .prover import TEST_SPARE_BYTES
 from .rebuild import Rebuilt, check_version, rebuild
-from .restic import ResticError
+from .restic import TIMED_OUT, ResticError
 from .schedule import Notes
 from .sql import SqlError
 from .system import log_line, now, remove, server_version
@@ -50,7 +50,7 @@ def run_test(agent: Agent, data: Path, wanted: str) -> None:
             passed = f"{test.run(backup, with_windows=wanted == '-')}; {_read_part(agent)}"
         except Exception as exc:  # a bug too, or the test would start over at once
             if counts:
-                _note(agent, "untested" if isinstance(exc, NoSpaceError) else "unproven", str(exc))
+                _note(agent, "untested" if _could_not_run(exc) else "unproven", str(exc))
             if counts and test and test.needs_backup:
                 _note(agent, "due", str(exc))
             raise
@@ -70,6 +70,11 @@ def run_test(agent: Agent, data: Path, wanted: str) -> None:
         space.check_all(agent, backup.size * 11 // 10, "a restore")
     except (NoSpaceError, SqlError) as exc:
         log_line(f"warning: {exc}")
+
+
+def _could_not_run(error: Exception) -> bool:
+    """Return whether the error says nothing about the backups, so that the same test may pass later."""
+    return isinstance(error, NoSpaceError) or (isinstance(error, ResticError) and error.status == TIMED_OUT)
 
 
 class _Test:

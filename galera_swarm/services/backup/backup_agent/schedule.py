@@ -2,7 +2,7 @@
 
 `Notes` are the rows of the agents' shared table (notebook.py). `born` is when backups were enabled, `line`
 when the GTID timeline began, and `full` the last backup; `gap` and `due` ask for one. The last restore test
-passed (`proof`), failed (`unproven`) or lacked space (`untested`). A claim is a row that serves as a lock.
+passed (`proof`), failed (`unproven`) or could not run (`untested`). A claim is a row that serves as a lock.
 """
 
 import time
@@ -22,8 +22,8 @@ MANY_FAILURES = 3
 _RETRY = (30, 300)
 #: The same between backups for gaps, after the first few.
 _REPAIR, _PROMPT_REPAIRS = (60, 3600), 3
-#: Seconds until a restore test that lacked space is tried again.
-_SPACE_RETRY = 3600
+#: Seconds until a restore test that could not run is tried again.
+_TEST_RETRY = 3600
 #: Seconds without a renewal after which a claim expires.
 LIFETIMES = {"job": 180, "store": 180, "reading": 180, "tidy": 60}
 #: A claim may be dated this many seconds ahead. Beyond that it is redated, so that it can expire.
@@ -203,7 +203,7 @@ def is_test_due(notes: Notes, *, due: int, now: int) -> bool:
     A test also follows the first backup, and the first backup after a failed test.
     """
     passed, failed, full = notes["proof"].at, notes["unproven"].at, notes["full"].at
-    if notes["untested"].at > now - _SPACE_RETRY:
+    if notes["untested"].at > now - _TEST_RETRY:
         return False
     return bool(full) and (max(passed, failed) < max(due, 1) or passed < failed < full)
 

@@ -11,7 +11,8 @@ from galera_swarm.services.agent_common.waiting import wait_for
 from galera_swarm.services.backup.backup_agent import daemon, restore_test, stream, tables, take
 from galera_swarm.services.backup.backup_agent.errors import BackupError
 from galera_swarm.services.backup.backup_agent.notebook import TakenError, after_restore
-from galera_swarm.services.backup.backup_agent.schedule import Note, latest_due, may_retry
+from galera_swarm.services.backup.backup_agent.restic import TIMED_OUT, WRONG_PASSWORD, ResticError
+from galera_swarm.services.backup.backup_agent.schedule import Note, is_test_due, latest_due, may_retry
 from galera_swarm.services.backup.backup_agent.sql import SqlError
 from tests.unit.services.backup.fakes import FakeClock, World
 from tests.unit.services.backup.scheduling import poll, tested  # noqa: F401 -- an autouse fixture
@@ -246,6 +247,26 @@ def test_an_unexpected_error_counts_as_a_failure(world: World, monkeypatch: pyte
     with pytest.raises(KeyError):
         restore_test.run_test(world.agent(3), world.root / "data", "-")
     assert (world.notes.failures, states(world)["proof"]) == (1, "failed")
+
+
+@pytest.mark.parametrize(
+    ("status", "state", "is_repeated"), [(TIMED_OUT, "warning", True), (WRONG_PASSWORD, "failed", False)]
+)
+def test_a_restore_test_is_repeated_after_an_hour_if_the_repository_did_not_answer(
+    world: World,
+    clock: FakeClock,
+    monkeypatch: pytest.MonkeyPatch,
+    status: int,
+    state: str,
+    is_repeated: bool,
+) -> None:
+    poll(world)
+    monkeypatch.setattr(restore_test, "_awaited", Mock(side_effect=ResticError("no listing", status)))
+    with pytest.raises(ResticError):
+        restore_test.run_test(world.agent(3), world.root / "data", "-")
+    assert states(world)["proof"] == state
+    assert not is_test_due(world.notes, due=0, now=clock.now + 60)
+    assert is_test_due(world.notes, due=0, now=clock.now + 3600) == is_repeated
 
 
 def test_a_failing_step_backs_off_unless_the_cluster_is_down(monkeypatch: pytest.MonkeyPatch) -> None:
