@@ -213,8 +213,12 @@ def test_rows_that_differ_are_found_remembered_and_cleared(
     eventually("they are still known", lambda: checks.differences() == expected)
 
     cluster.sql(2, f"{LOCALLY} UPDATE shop.words SET n = 8999 WHERE n = 0")
-    cluster.sql(1, "DROP TABLE shop.bytes")
-    eventually("no difference", lambda: checks.differences() == {}, 300)
+
+    def is_cleared() -> bool:
+        cluster.sql(1, "DROP TABLE IF EXISTS shop.bytes")  # without DDL, the agent looks every two minutes
+        return checks.differences() == {}
+
+    eventually("no difference", is_cleared, 300)
 
 
 @pytest.mark.parametrize("key", ["a, b, id", "a, b DESC, id"])
