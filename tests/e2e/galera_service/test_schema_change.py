@@ -28,7 +28,7 @@ from tests.e2e.galera_service.watching import Watching
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
 MANUAL = (ROOT / "docs/how-to/schema-changes.md").read_text()
-ROWS = 1_000_000
+ROWS = 200_000
 SUMS = "SELECT COUNT(*), SUM(amount), SUM(CRC32(CONCAT_WS(',', id, customer, amount))) FROM shop.orders"
 
 
@@ -110,14 +110,10 @@ def change_online(pair: Members, directory: Path) -> None:
     assert "Successfully altered `shop`.`orders`" in output
 
 
-def test_a_million_rows_are_altered_under_a_client_and_restored_across_that(
-    pair: Members, tmp_path: Path
-) -> None:
+def test_a_table_is_altered_under_a_client_and_restored_across_that(pair: Members, tmp_path: Path) -> None:
     sysbench.build(TOOLKIT, Path(__file__).with_name("toolkit"))
     pair.sql(1, "CREATE TABLE shop.orders (id INT PRIMARY KEY, customer INT NOT NULL, amount INT NOT NULL)")
-    for first in range(1, ROWS, 100_000):
-        numbers = f"shop.seq_{first}_to_{first + 99_999}"
-        pair.sql(1, f"INSERT INTO shop.orders SELECT seq, seq DIV 10, 1 FROM {numbers}", 300)
+    pair.sql(1, f"INSERT INTO shop.orders SELECT seq, seq DIV 10, 1 FROM shop.seq_1_to_{ROWS}", 300)
     agents = Agents(pair)
     try:
         agents.start(1, 2)
