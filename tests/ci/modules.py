@@ -202,7 +202,7 @@ MODULES = (
         f"{_VOTED_OUT} {_supervisor('control/recovery')} operations/consistency/repair.py",
     ),
     Module("galera_service/votes", 3, 38, f"{_VOTED_OUT} {_supervisor('data/recovery', 'data/preparation')}"),
-    Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
+    Module("galera_service/checks", 6, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
     Module(
         "galera_service/repair",
         4,
@@ -256,8 +256,8 @@ MODULES = (
     ),
     Module(
         "galera_service/events",
-        2,
-        11,
+        3,
+        19,
         _supervisor("event", "register", "schedule", "alter_events", "findings"),
     ),
     Module("galera_service/events_mysql", 1, 31, _supervisor("register", "schedule")),
@@ -294,19 +294,19 @@ MODULES = (
     Module("galera_service/recovery", 7, 11, _RECOVERY),
     Module("galera_service/replication", 4, 14, f"{_REPLICATION} {_supervisor('standby', 'demotion')}"),
     Module("galera_service/replication_mysql", 7, 20, _REPLICATION),
-    Module("galera_service/replication_exact", 4, 20, _REPLICATION),
+    Module("galera_service/replication_exact", 3, 20, _REPLICATION),
     Module("galera_service/replication_managed", 3, 19, _MANAGED),
     Module("galera_service/replication_source", 3, 19, _SOURCES),
     Module(
         "galera_service/advised_sql", 1, 38, "services/replication/replication_agent/checks status/tables.py"
     ),
-    Module("galera_service/replication_members", 4, 19, _PRIMARY),
+    Module("galera_service/replication_members", 2, 19, _PRIMARY),
     Module("galera_service/replication_copy", 4, 21, _COPY),
     Module("galera_service/rules", 5, 32, f"{_ALERTS} tests/e2e/galera_service/alert_cases.py"),
     Module("galera_service/server_rules", 1, 34, f"{_ALERTS} client/server_ components/host/shell/priority"),
     Module(
         "galera_service/schema_change",
-        6,
+        4,
         17,
         f"{_supervisor('findings')} status/schema_change.py docs/how-to/schema-changes.md",
     ),
