@@ -12,6 +12,8 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 
 _REQUEST_SECONDS, _REQUEST_BYTES = 30, 8192
+#: Beyond these, the oldest is closed. Each holds a file descriptor, of which there may be only 1024.
+_MAX_UNFINISHED = 256
 
 
 @dataclass(frozen=True)
@@ -34,6 +36,7 @@ class HealthPort:
     ) -> None:
         self._listener, self._answer, self._loop = listener, answer, asyncio.get_running_loop()
         self._headers = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+        self._unfinished: list[asyncio.Task[None]] = []
         listener.setblocking(False)
         # With these, the loop takes one turn for a connection, its request and the answer (from Python 3.12).
         listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, 1)
@@ -52,6 +55,9 @@ class HealthPort:
             return
         if not (serving := self._loop.create_task(self._serve(connection, address))).done():
             self._loop.call_later(_REQUEST_SECONDS, serving.cancel)
+            self._unfinished = [*(task for task in self._unfinished if not task.done()), serving]
+            if len(self._unfinished) > _MAX_UNFINISHED:
+                self._unfinished.pop(0).cancel()
 
     async def _serve(self, connection: socket.socket, address: str) -> None:
         with connection, suppress(OSError):

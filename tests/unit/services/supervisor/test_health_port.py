@@ -101,6 +101,27 @@ def test_an_idle_connection_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
     assert asyncio.run(run()) == b""
 
 
+def test_the_oldest_of_too_many_unfinished_requests_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(health_port, "_MAX_UNFINISHED", 2, raising=False)
+
+    async def run() -> None:
+        async with listening() as port, asyncio.timeout(20):
+            clients = []
+            for _ in range(3):
+                assert await response(port, REQUEST), "finished requests do not count"
+                clients.append(await asyncio.open_connection(HOST, port))
+                clients[-1][1].write(REQUEST[:8])
+            (oldest, _), *others = clients
+            assert await oldest.read() == b""
+            for reader, writer in others:
+                writer.write(REQUEST[8:])
+                assert b" /writer " in await reader.read()
+            for _, writer in clients:
+                writer.close()
+
+    asyncio.run(run())
+
+
 def test_a_member_that_accepts_the_connection_and_hangs_is_silent() -> None:
     with socket.create_server((HOST, 0)) as silent:
         assert ask(silent.getsockname()[1]) == SILENT
