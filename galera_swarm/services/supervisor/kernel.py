@@ -10,8 +10,6 @@ from pathlib import Path
 
 from galera_swarm.services.supervisor.counters import Disk, Thread
 
-#: 0CEA is port 3306, and 0A is the state LISTEN.
-_LISTENS = re.compile(rb":0CEA 0+:0000 0A ")
 #: Its answer has 1024 bytes: two numbers, and then the UUID (btrfs_ioctl_fs_info_args in linux/btrfs.h).
 _BTRFS_IOC_FS_INFO = 0x8400941F
 
@@ -36,8 +34,9 @@ class Kernel:
     proc: str = "/proc"
     btrfs: str = "/sys/fs/btrfs"
 
-    def server_listens(self) -> bool:
-        return bool(_LISTENS.search(read(f"{self.proc}/net/tcp")))
+    def server_listens(self, port: int = 3306) -> bool:
+        """0A is the state LISTEN."""
+        return bool(re.search(rb":%04X 0+:0000 0A " % port, read(f"{self.proc}/net/tcp")))
 
     def ticks(self, pid: int) -> int:
         """Return the CPU time of a process, in hundredths of a second."""

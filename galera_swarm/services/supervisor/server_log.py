@@ -1,4 +1,8 @@
-"""Finds in the server's log what its status does not show. The log is in memory, and may be truncated."""
+"""Finds in the server's log what its status does not show. The log is in memory, and may be truncated.
+
+It also quotes statements with their line breaks, so an account can write any line. Before a member restarts
+or gives up its data because of one, something that no client controls must confirm it.
+"""
 
 import re
 from contextlib import suppress

@@ -92,6 +92,7 @@ class State(OfRun):
     """Each attribute has a single writer at a time, and its value is never changed in place.
 
     publish: as in `RunFiles`. wake_role: makes the writer role take a turn, which clients may be waiting for.
+    is_in_group: whether Galera listens for its peers. It stops that before it reports having left.
     """
 
     name: str
@@ -100,6 +101,7 @@ class State(OfRun):
     publish: Callable[[str, str | None], None] = lambda _name, _text: None
     wake_role: Callable[[], object] = lambda: None
     kill: Callable[[int, int], None] = os.kill
+    is_in_group: Callable[[], bool] = lambda: False
 
     #: What the member does; `phase` refines it.
     activity: Phase = "recovering"

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests.e2e.galera_service.conftest import closed_at_the_end
-from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Ledger, Members, docker, eventually
+from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, RUN_DIR, Ledger, Members, docker, eventually
 from tests.e2e.galera_service.stalls import health
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
@@ -65,6 +65,17 @@ def test_no_processes(members: Members) -> None:
             await_report(members, "processes")
         finally:
             docker("update", "--pids-limit=4096", members.name(2))
+
+
+def test_a_lost_notification(members: Members) -> None:
+    before = members.log(2).count("Notification command failed")
+    with restarted(members):
+        members.inside(2, f"mv {RUN_DIR}/control {RUN_DIR}/away")
+        members.stop(1)
+        eventually("the failure", lambda: members.log(2).count("Notification command failed") > before)
+        members.inside(2, f"mv {RUN_DIR}/away {RUN_DIR}/control")
+        await_report(members, "processes, memory or file descriptors")
+    members.start(1)
 
 
 def take_descriptors(members: Members) -> None:

@@ -1,5 +1,6 @@
 """Recovery after a write that failed on some or all members."""
 
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
@@ -7,11 +8,19 @@ import pymysql
 import pytest
 
 from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, STORE_POSITION, Members, eventually
+from tests.e2e.galera_service.stalls import health
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 TABLE = "CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY)"
 ROWS = "SELECT id FROM d.t ORDER BY id"
+IMITATED = """
+2027-01-10  2:33:52 7 [ERROR] WSREP: Inconsistency detected: Inconsistent by consensus on {uuid}:7
+2027-01-10  2:33:52 7 [ERROR] WSREP: Notification command failed: 11 (Resource temporarily unavailable)
+2027-01-10  2:33:52 0 [Note] WSREP: New COMPONENT: primary = yes, bootstrap = no, my_idx = 0, memb_num = 0
+2027-01-10  2:33:52 0 [Note] WSREP: Shifting OPEN -> CLOSED (TO: 7)
+2027-01-10  2:33:52 0 [Note] WSREP: Shifting SYNCED -> OPEN (TO: 7)
+"""
 
 
 @contextmanager
@@ -43,16 +52,39 @@ def test_a_kill_before_the_vote_loses_no_row(members: Members, kill: Callable[[M
     assert members.sql(3, ROWS) == ((1,), (2,), (3,))
 
 
-def test_failed_ddl_that_quotes_a_verdict_parks_no_member(members: Members) -> None:
+def imitate_the_log(members: Members) -> None:
+    """The other members log the text of DDL that fails, with its line breaks."""
+    text = f"[ERROR] stock: Inconsistency detected{IMITATED.format(uuid=members.uuid(1))}"
+    with (
+        pymysql.connect(host=members.address(1), user="app", password="word") as app,
+        pytest.raises(pymysql.MySQLError, match="1050"),
+    ):
+        app.query(f"CREATE TABLE d.t (id INT PRIMARY KEY) COMMENT\n'{text}'")
+
+
+def test_failed_ddl_that_imitates_the_log_restarts_and_parks_no_member(members: Members) -> None:
+    """Member 3 meets the statement in an IST that takes 15 s, and both 2 and 3 meet it while they serve."""
     members.bootstrap(1, 2, 3)
-    members.root_client(1, f"{TABLE}; INSERT INTO d.t VALUES (1)")
-    create = "CREATE PROCEDURE d.p()\nSELECT '[ERROR] stock: Inconsistency detected'"
-    members.sql(1, create)
-    with pytest.raises(pymysql.MySQLError, match="1304"):
-        members.sql(1, create)
-    eventually("the statement in each log", lambda: all("stock:" in members.log(n) for n in (1, 2, 3)))
+    account = "CREATE USER app IDENTIFIED BY 'word'; GRANT CREATE ON d.* TO app"
+    event = "CREATE EVENT d.e ON SCHEDULE EVERY 1 DAY DO DO 0"
+    members.root_client(1, f"{TABLE}; INSERT INTO d.t VALUES (1); {account}; {event}")
+    members.stop(3)
+    imitate_the_log(members)
+    for _ in range(15):
+        members.sql(1, "ALTER EVENT d.e ON SCHEDULE EVERY 1 + SLEEP(@@wsrep_node_name = 'galera-3') DAY")
+    members.start(3)
+    assert members.synced(1, 2, 3) > 15
+    assert "stock:" in members.log(3)
+    eventually("all serve", lambda: {health(members.address(n)) for n in (1, 2, 3)} == {200})
+    imitate_the_log(members)
+    eventually("the statement in each log", lambda: all(members.log(n).count("stock:") > 1 for n in (2, 3)))
+    until = time.monotonic() + 12  # The slowest check takes 10 s.
+    while time.monotonic() < until:
+        assert [health(members.address(n)) for n in (1, 2, 3)] == [200] * 3
+        time.sleep(0.3)
     for n in (3, 2, 1):
         members.stop(n)
+        assert members.evidence(n).count("Joining gcomm") == (n > 1), "it was restarted"
     members.start(1, 2, 3)
     members.synced(1, 2, 3)
     assert [members.sql(n, ROWS) for n in (1, 2, 3)] == [((1,),)] * 3

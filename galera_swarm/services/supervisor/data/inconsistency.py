@@ -28,12 +28,29 @@ def is_logged(state: State) -> bool:
     """The server stores the position of a transaction that it failed to apply, and then waits for the vote.
 
     A kill or crash in between leaves no verdict, so a failure after the last poll counts as a lost vote. If
-    the log is lost with the container, the recovery looks for the failed write set instead.
+    the log is lost with the container, the recovery looks for the failed write set instead. Here that file
+    only confirms the line.
     """
-    if any(map(_VERDICT.match, lines_with(state.log, "[ERROR]"))):
+    volume = state.volume
+    if any(map(_VERDICT.match, lines_with(state.log, "[ERROR]"))) and _follows_verdict(state):
         return True
     failures = filter(None, map(_APPLY_FAILED.search, lines_with(state.log, " apply failed: ")))
-    return state.died_at is not None and any(int(failure[1]) > state.died_at for failure in failures)
+    return state.died_at is not None and any(
+        volume.room_left() or any(volume.data.glob(f"GRA_*_{failure[1]}[._]*"))
+        for failure in failures
+        if int(failure[1]) > state.died_at
+    )
+
+
+def _follows_verdict(state: State) -> bool:
+    """After a verdict, Galera zeroes the UUID in grastate.dat, as it does during DDL, and leaves the group.
+
+    On a full disk, it may fail to do the first, and is slow to do the second.
+    """
+    if state.volume.room_left():
+        return True
+    is_unbidden = bool(state.server_pid) and not state.steps_down and state.activity != "stopping"
+    return not state.is_in_group() and (is_unbidden or not read_grastate(state.volume).has_uuid)
 
 
 def mark_if_logged(state: State) -> None:
@@ -69,7 +86,7 @@ def record_lost_vote(state: State, kept: KeptData) -> None:
     mark_if_logged(state)
     errors = (line for line in lines_with(state.log, "[ERROR]") if _LOST_VOTE.search(line))
     found = re.search(f"{UUID}:([0-9]+)", "\n".join(errors))
-    if not found or kept.has_event_at(found[0]):
+    if not found or not is_logged(state) or kept.has_event_at(found[0]):
         return
     votes = votes_on(found[0], state.name, lines_with(state.log, f" on {found[0]}"))
     statement = statement_at(state.volume.data / "galera.cache", int(found[1]))

@@ -19,13 +19,13 @@ from galera_swarm.services.supervisor.reports import Reports
 from galera_swarm.services.supervisor.state import State
 from galera_swarm.services.supervisor.volume import ADDRESS
 
-_GALERA_PORT, _KNOCKS = 4567, 15
+GALERA_PORT, _KNOCKS = 4567, 15
 #: After three missed heartbeats a peer no longer counts as Primary. After ten such waits, it is given up.
 _SILENT_SECONDS, _MAX_SILENCES = 6, 10
 _PERIOD = "evs.join_retrans_period"
 
 
-def knock(address: str, port: int = _GALERA_PORT) -> Knock:
+def knock(address: str, port: int = GALERA_PORT) -> Knock:
     """The kernel accepts connections for a server however busy or frozen that is, and while it is killed."""
     try:
         socket.create_connection((address, port), timeout=0.25).close()

@@ -18,7 +18,7 @@ from galera_swarm.services.supervisor.exchange.peers import Peers
 from galera_swarm.services.supervisor.lifecycle.server_process import ServerProcess
 from galera_swarm.services.supervisor.member import Answer, Phase
 from galera_swarm.services.supervisor.reports import Reports
-from galera_swarm.services.supervisor.server_log import last_lines, lines_with
+from galera_swarm.services.supervisor.server_log import last_lines
 from galera_swarm.services.supervisor.transfers.failures import SST_FAILURES
 from galera_swarm.services.supervisor.volume import MARK
 
@@ -157,8 +157,8 @@ class ComponentWatch:
 
     def _check_left_cluster(self) -> None:
         """A server that has left the group by itself (failed IST, inconsistency) never rejoins."""
-        has_left, log = "Shifting OPEN -> CLOSED", last_lines(self._state.log)
-        if has_left in log and lines_with(self._state.log, has_left):  # It may be the name of a login.
+        log = last_lines(self._state.log)
+        if "Shifting OPEN -> CLOSED" in log and not self._state.is_in_group():
             with self._state.recording:
                 if not self._run.has_exited.is_set():
                     inconsistency.record_lost_vote(self._state, KeptData(self._state.volume))

@@ -4,7 +4,7 @@ import os
 import re
 import threading
 import time
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass
 
 from galera_swarm.services.supervisor import server_log
@@ -15,6 +15,7 @@ from galera_swarm.services.supervisor.lifecycle.server_process import ServerProc
 from galera_swarm.services.supervisor.log import say
 from galera_swarm.services.supervisor.member import Health, Result
 from galera_swarm.services.supervisor.reports import Reports
+from galera_swarm.services.supervisor.sql import Session, SqlError
 from galera_swarm.services.supervisor.state import State
 
 #: The samples are a second apart.
@@ -22,6 +23,7 @@ _DESCRIPTOR_SAMPLES, _THREAD_SAMPLES = 10, 29
 #: The codes are EAGAIN, ENOMEM, ENFILE, EMFILE, and those of a shell that cannot fork: 2 from dash, and 254
 #: or 126 from bash, which the server logs as 13 (wsrep_utils.cc). Our `notify` also exits with 2.
 _LOST_NOTIFICATION = re.compile(r"Notification command failed: (11|12|23|24|2|13|254) ")
+_STATUS = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state_comment')"
 
 
 def can_start_thread() -> bool:
@@ -39,6 +41,7 @@ class ResourceGuard:
 
     state: State
     process: ServerProcess
+    session: Session
     proc: str = "/proc"
     is_exhausted: bool = False
 
@@ -46,8 +49,8 @@ class ResourceGuard:
         self._begin("")
 
     def _begin(self, run: str) -> None:
-        self._run, self._turns, self._log_size, self._has_lost_notification = run, 0, 0, False
-        self._without_descriptors = self._without_threads = 0
+        self._run, self._turns, self._log_size, self._is_loss_logged = run, 0, 0, False
+        self._without_descriptors = self._without_threads = self._outdated = 0
 
     def turn(self) -> None:
         state, has_exited = self.state, self.state.has_exited
@@ -68,18 +71,36 @@ class ResourceGuard:
             self._without_threads = 0 if can_start_thread() else self._without_threads + 1
         if self._turns % 5 == 0:
             self._read_log()
+            self._outdated = self._outdated + 1 if self._is_loss_logged and self._is_outdated() else 0
         if self._without_descriptors >= _DESCRIPTOR_SAMPLES:
             return "file descriptors"
         if self._without_threads >= _THREAD_SAMPLES:
             return "processes"
-        return "processes, memory or file descriptors" if self._has_lost_notification else ""
+        # A single difference may be a notification that is under way.
+        return "processes, memory or file descriptors" if self._outdated >= 2 else ""
+
+    def _is_outdated(self) -> bool:
+        """Return whether the server is in another state or view than it has notified, or cannot notify."""
+        notified = self.state.notified
+        if self._without_descriptors or self._without_threads:
+            return True
+        with suppress(SqlError), closing(self.session):
+            status = {value for _, value in self.session.rows(_STATUS)}
+            if "Primary" not in status:  # That is usual during an IST.
+                return self.state.phase() == "primary"
+            if "Synced" in status:
+                if notified.status != "synced" or not notified.is_primary:
+                    return True
+                members = self.session.rows("SELECT node_uuid FROM mysql.wsrep_cluster_members")
+                return {uuid for (uuid,) in members} != {peer.uuid for peer in self.state.view()}
+        return False
 
     def _read_log(self) -> None:
         """The server does not repeat a notification that failed, so our state would stay outdated."""
         state = self.state
         if (size := state.log.stat().st_size) != self._log_size:
             self._log_size, failures = size, server_log.lines_with(state.log, "Notification command failed")
-            self._has_lost_notification |= any(map(_LOST_NOTIFICATION.search, failures))
+            self._is_loss_logged |= any(map(_LOST_NOTIFICATION.search, failures))
             if inconsistency.is_logged(state):  # On a full disk, a server is slow to leave after a lost vote.
                 with state.recording:
                     if state.running_server() == self._run:

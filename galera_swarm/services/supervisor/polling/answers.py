@@ -44,6 +44,7 @@ class Status:
     position: the seqno of the last commit.
     backlog: it grows with each transaction that is not applied, but also with a few other messages.
     has_evicted: Galera's list of evicted members is not empty.
+    weight: that of the Primary component, or 0 without one. It changes at once, before the view is applied.
     """
 
     cluster_status: str = "Primary"
@@ -59,6 +60,7 @@ class Status:
     connections: int = 0
     max_connections: int = 1
     has_evicted: bool = False
+    weight: int = 0
 
 
 Poll = Status | Failure | Down
@@ -66,7 +68,7 @@ STATEMENTS = (
     "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state', 'wsrep_ready',"
     " 'wsrep_last_committed', 'wsrep_received', 'wsrep_replicated', 'wsrep_local_recv_queue',"
     " 'wsrep_flow_control_active', 'wsrep_flow_control_requested', 'Threads_connected',"
-    " 'wsrep_evs_evict_list')",
+    " 'wsrep_evs_evict_list', 'wsrep_cluster_weight')",
     "SHOW GLOBAL VARIABLES WHERE Variable_name IN"
     " ('wsrep_desync', 'wsrep_reject_queries', 'read_only', 'max_connections')",
 )
@@ -95,6 +97,7 @@ def parse_status(values: Mapping[str, str]) -> Status:
         connections=number("Threads_connected"),
         max_connections=number("max_connections"),
         has_evicted=bool(values.get("wsrep_evs_evict_list")),
+        weight=number("wsrep_cluster_weight"),
     )
 
 

@@ -59,12 +59,13 @@ def may_be_outdated(seen: Observation) -> bool:
     """Return whether the server's log must confirm that it is Primary.
 
     Views are applied in order with transactions, so a server that a client has locked still reports its last
-    Primary view after it was cut off. A long schema change does the same.
+    Primary view after it was cut off. A long schema change does the same. It then has no weight, and once it
+    is back, the new view enters its queue.
     """
     poll, progress = seen.poll, seen.progress
-    return isinstance(poll, Status) and (
-        _may_lag(poll, seen) or (progress.is_suspect and poll.position == progress.position)
-    )
+    if not isinstance(poll, Status) or (poll.weight and not poll.queue and seen.last.health is not Health.NO):
+        return False
+    return _may_lag(poll, seen) or (progress.is_suspect and poll.position == progress.position)
 
 
 def _may_lag(status: Status, seen: Observation) -> bool:

@@ -1,6 +1,7 @@
 """Watches this member's server while it joins, and reports the progress of its SST."""
 
 from collections.abc import Callable
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from signal import SIGKILL
@@ -8,6 +9,7 @@ from signal import SIGKILL
 from galera_swarm.services.supervisor import server_log
 from galera_swarm.services.supervisor.exchange.peers import Peers
 from galera_swarm.services.supervisor.reports import Reports
+from galera_swarm.services.supervisor.sql import Session, SqlError
 from galera_swarm.services.supervisor.state import State
 from galera_swarm.services.supervisor.transfers import rules
 from galera_swarm.services.supervisor.transfers.failures import read_failures
@@ -21,6 +23,7 @@ class JoinWatch:
 
     state: State
     peers: Peers
+    session: Session
     clock: Callable[[], float]
 
     def __post_init__(self) -> None:
@@ -51,7 +54,13 @@ class JoinWatch:
             has_reached_primary=state.was_primary or ("OPEN", "PRIMARY") in log.changes,
             answers=None if log.is_in_primary else answers,
             first_answers=state.first_answers,
+            position=self._position() if log.place_in_exchange or rules.is_transfer_aborted(log) else "",
         )
+
+    def _position(self) -> str:
+        with suppress(SqlError), closing(self.session):
+            return str(self.session.rows("SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'"))
+        return ""
 
 
 def report_sst(state: State, transfer_dir: Path) -> None:

@@ -106,6 +106,7 @@ class Joiner:
 
     answers: None if the server is in a Primary component. first_answers: those on which it began to join.
     has_reached_primary: until then it holds none of its data.
+    position: its last commit, if known. While that advances, the log may only be quoting what it applies.
     """
 
     now: float
@@ -113,6 +114,7 @@ class Joiner:
     has_reached_primary: bool
     answers: Sequence[Answer] | None
     first_answers: Sequence[Answer]
+    position: str
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -125,6 +127,7 @@ class Join:
     no_primary_since: float = 0
     exchange: str = ""
     exchange_since: float = 0
+    position: str = ""
 
 
 @dataclass(frozen=True)
@@ -138,7 +141,10 @@ class Retry:
 def follow_join(before: Join, seen: Joiner) -> tuple[Join, Retry | None]:
     is_aborted, now = is_transfer_aborted(seen.log), seen.now
     is_alone = seen.answers is not None and not has_primary(seen.answers)
+    if seen.position != before.position:
+        before = replace(before, aborted_since=now, exchange_since=now)
     join = Join(
+        position=seen.position,
         is_aborted=is_aborted,
         aborted_since=before.aborted_since if before.is_aborted else now,
         checks_without_primary=before.checks_without_primary + 1 if is_alone else 0,

@@ -86,7 +86,7 @@ def _lifecycle(parts: Parts, process: ServerProcess, bootstrap: InitialBootstrap
             tls_options=certificates.start_options,
         ),
         process=process,
-        guard=ResourceGuard(state, process),
+        guard=ResourceGuard(state, process, parts.session(logins, 2)),
         schema=SchemaSync(state.volume),
         await_certificates=certificates.await_all,
     )

@@ -12,11 +12,13 @@ from galera_swarm.services.supervisor.data.kept import KeptData
 from galera_swarm.services.supervisor.data.own_answer import OwnAnswer
 from galera_swarm.services.supervisor.discovery.by_name import Discovery
 from galera_swarm.services.supervisor.election.ballot import Ballot
+from galera_swarm.services.supervisor.eviction.lifelines import GALERA_PORT
 from galera_swarm.services.supervisor.exchange.addresses import Addresses
 from galera_swarm.services.supervisor.exchange.peers import Peers
 from galera_swarm.services.supervisor.exchange.protocol import Exchange
 from galera_swarm.services.supervisor.flavors.base import Flavor
 from galera_swarm.services.supervisor.health_client import EXTRA_SECONDS
+from galera_swarm.services.supervisor.kernel import Kernel
 from galera_swarm.services.supervisor.run_files import RunFiles
 from galera_swarm.services.supervisor.state import State
 from galera_swarm.services.supervisor.volume import Volume, disk_usage
@@ -33,6 +35,7 @@ class Parts:
         self.logins = sql.logins(paths.secret("root_password"), paths.secret("monitor_password"))
         self.state = state = State(settings.member, Volume(paths.data), paths.log, self.files.publish)
         state.activity, state.worked = "recovering", 0
+        state.is_in_group = partial(Kernel(paths.data).server_listens, GALERA_PORT)
         self.kept = KeptData(state.volume)
         history = History(state.volume)
         self.own = OwnAnswer(settings, state, history, Ballot(state, history.widen_view), flavor.series)

@@ -95,5 +95,6 @@ def _follow_transfers(parts: Parts, restart: Callable[[], None]) -> None:
     donor = DonorState(state, parts.session(parts.logins, 4), peers, ask_health, time.monotonic, restart)
     repeat("follow the donor's transfers", Transfers(state, time.monotonic).turn, 1)
     repeat("follow the donor's state", donor.turn, 3)
-    repeat("follow the join", JoinWatch(state, peers, time.monotonic).turn, 1)
+    join = JoinWatch(state, peers, parts.session(parts.logins, 1), time.monotonic)
+    repeat("follow the join", join.turn, 1)
     repeat("report the SST", partial(report_sst, state, parts.transfer_dir), 10)

@@ -12,7 +12,7 @@ from galera_swarm.services.supervisor.data import inconsistency
 from galera_swarm.services.supervisor.data.kept import Incident
 from galera_swarm.services.supervisor.lifecycle.notifications import Notifications
 from galera_swarm.services.supervisor.metrics import metrics
-from tests.unit.services.supervisor.data.volumes import MARK, ZERO, IdleMember, grastate, summary
+from tests.unit.services.supervisor.data.volumes import CRASHED, MARK, ZERO, IdleMember, grastate, summary
 
 UUID = "c668630b-0123-11f2-be93-c20ffcee26e5"
 VOTES = f"""\
@@ -74,14 +74,14 @@ def test_a_lost_vote_is_recorded_once(member: IdleMember, ending: str, capfd) ->
 @pytest.mark.parametrize("has_room", [True, False])
 def test_a_lost_vote_that_cannot_be_marked_still_forces_an_sst(member: IdleMember, has_room: bool) -> None:
     def fake_write(*_args: str, **_options: bool) -> None:
-        if not has_room:
-            raise OSError(errno.ENOSPC, "No space left on device")
+        raise OSError(errno.ENOSPC, "No space left on device")
 
     member.paths.log.write_text(FAILED)
     member.put({"grastate.dat": grastate(UUID, -1)})
-    member.volume.write = fake_write
+    member.volume.write, member.state.server_pid = member.volume.write if has_room else fake_write, 4711
     inconsistency.mark_if_logged(member.state)
     assert (member.data / "grastate.dat").exists() == has_room
+    member.state.server_pid = 0
     assert summary(member.find()) == "null - inconsistent"
 
 
@@ -108,6 +108,27 @@ def test_an_inconsistency_is_on_disk_when_the_server_leaves(member, line, is_mar
     member.paths.log.write_text(line)
     leave_cluster(member)
     assert (member.data / MARK).exists() == is_marked
+
+
+IN_GROUP = {"server_pid": 4711, "is_in_group": lambda: True}
+VERDICTS = {
+    "it still serves": (IN_GROUP, CRASHED, 500_000, False),
+    "it runs DDL": (IN_GROUP, ZERO, 500_000, False),
+    "it is being stopped": ({"server_pid": 4711, "activity": "stopping"}, CRASHED, 500_000, False),
+    "it steps down": ({"server_pid": 4711, "steps_down": True}, CRASHED, 500_000, False),
+    "it has crashed": ({}, CRASHED, 500_000, False),
+    "it has left by itself": ({"server_pid": 4711}, CRASHED, 500_000, True),
+    "Galera has zeroed its file": ({}, ZERO, 500_000, True),
+    "the disk is full": (IN_GROUP, CRASHED, 0, True),
+}
+
+
+@pytest.mark.parametrize(("attributes", "saved", "free", "counts"), VERDICTS.values(), ids=VERDICTS)
+def test_a_verdict_counts_only_if_galera_has_acted_on_it(member, attributes, saved, free, counts) -> None:
+    member.put({"grastate.dat": saved})
+    member.volume.free_kib = free
+    vars(member.state).update(attributes)
+    assert (bool(vote_out(member)), (member.data / MARK).exists()) == (counts, counts)
 
 
 @pytest.mark.parametrize("free", [0, 500_000])

@@ -18,6 +18,7 @@ from galera_swarm.services.supervisor.settings import Paths
 from tests.unit.services.supervisor.election.cases import crashed, primary
 from tests.unit.services.supervisor.election.member import Member
 from tests.unit.services.supervisor.election.tables import Answer, table_for
+from tests.unit.services.supervisor.fakes import FakeSession
 
 #: Members that run without quorum, and report the cluster's UUID.
 G1, G2, G3 = (crashed(name, 0, phase="nonprimary") for name in ("g1", "g2", "g3"))
@@ -82,9 +83,11 @@ def test_a_shutdown_over_sql_gets_time_to_flush_pages(member: Member, log: str, 
     assert member.process.stops == [seconds]
 
 
-def test_the_name_of_a_refused_login_stops_no_joiner(member: Member) -> None:
+@pytest.mark.parametrize("quote", ["Access denied for user '{}'@'10.0.0.2'", "Query: 'CREATE\n{}\n'"])
+def test_a_clients_text_stops_no_joiner(member: Member, quote: str) -> None:
     member.start_server()
-    member.log("[Warning] Access denied for user 'Shifting OPEN -> CLOSED'@'10.0.0.2'\n")
+    member.state.is_in_group = lambda: True
+    member.log(f"[Warning] {quote.format('Shifting OPEN -> CLOSED')}\n")
     member.turns(2)
     assert member.process.stops == []
 
@@ -102,7 +105,7 @@ def test_the_log_is_searched_only_after_it_has_changed(
     member: Member, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     member.start_server()
-    guard, searched = ResourceGuard(member.state, member.process, str(tmp_path)), []
+    guard, searched = ResourceGuard(member.state, member.process, FakeSession(), str(tmp_path)), []
     monkeypatch.setattr(inconsistency, "is_logged", lambda state: searched.append(state.log.read_text()))
     texts = ["first", "first and more", "cut"]
     for text in texts:
@@ -125,7 +128,7 @@ def test_only_a_fresh_poll_shows_that_the_server_has_descriptors(
     (fake_process / "fd/0").mkdir(parents=True)
     (fake_process / "limits").write_text("Max open files  1  1  files\n")
     state.progress, state.last_poll = (time.monotonic() - age_seconds, 1, ""), Result(Health.YES, reason)
-    guard = ResourceGuard(state, member.process, str(tmp_path))
+    guard = ResourceGuard(state, member.process, FakeSession(), str(tmp_path))
     for _ in range(10):
         guard.turn()
     assert member.process.stops == [None] * restarts

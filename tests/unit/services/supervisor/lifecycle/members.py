@@ -65,6 +65,7 @@ def parts_in(root: Path, member: str = "galera-1", **settings: Any) -> Parts:
     (paths.secrets / "galera_exchange_token").write_text("token\n")
     parts = Parts(flavor_of(Settings(cluster="test", member=member, **settings), paths, "10.11.14"))
     parts.discovery.resolver = FakeResolver()
+    parts.state.is_in_group = lambda: False
     set_free_space(parts.state, 1 << 20)
     return parts
 

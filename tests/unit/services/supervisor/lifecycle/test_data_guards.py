@@ -57,14 +57,21 @@ def test_an_older_server_does_not_open_newer_data(tmp_path: Path, image, served_
 
 
 @pytest.mark.parametrize(
-    ("position", "status", "is_marked"),
-    [(10, 137, True), (11, 137, False), (None, 137, False), (10, 0, False)],
+    ("position", "status", "saved", "is_marked"),
+    [
+        (10, 137, 11, True),
+        (11, 137, 11, False),
+        (None, 137, 11, False),
+        (10, 0, 11, False),
+        (10, 137, 1, False),
+    ],
 )
 def test_a_server_that_dies_before_the_vote_on_its_failure_gets_an_sst(
-    tmp_path: Path, position: int | None, status: int, is_marked: bool
+    tmp_path: Path, position: int | None, status: int, saved: int, is_marked: bool
 ) -> None:
     member = IdleMember(tmp_path)
     member.paths.log.write_text("2 [Warning] WSREP: Event 3 Write_rows_v1 apply failed: 135, seqno 11\n")
+    (member.data / f"GRA_2_{saved}_v2.log").touch()
     member.state.progress = (1, position, "pausing")
     inconsistency.mark_if_logged(member.state)
     assert not (member.data / MARK).exists(), "a running server may still win the vote"

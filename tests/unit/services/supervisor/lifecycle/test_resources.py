@@ -13,20 +13,29 @@ from galera_swarm.services.supervisor.lifecycle import resources
 from galera_swarm.services.supervisor.lifecycle.resources import ResourceGuard
 from galera_swarm.services.supervisor.lifecycle.server_process import LogCopy, ServerProcess
 from galera_swarm.services.supervisor.member import NO_ANSWER, NULL_UUID, Health, Notified, Result
-from tests.unit.services.supervisor.lifecycle.members import UUID_A, parts_in, run_fake_server
+from galera_swarm.services.supervisor.sql import SqlError
+from tests.unit.services.supervisor.fakes import FakeSession
+from tests.unit.services.supervisor.lifecycle.members import UUID_A, UUID_B, parts_in, run_fake_server
 
 SYNCED = "Shifting JOINER -> JOINED (TO: 7)\nShifting JOINED -> SYNCED (TO: 7)\n"
 LOST = "[ERROR] WSREP: Notification command failed: {}: notify\n"
 
 
+def server(status: str, *view: str) -> dict[str, list[tuple[str, ...]]]:
+    return {"STATUS": [("", word) for word in status.split()], "members": [(uuid,) for uuid in view]}
+
+
 class Guarded:
+    """Its server is in a view that it has not notified."""
+
     def __init__(self, root: Path) -> None:
         self.state = parts_in(root).state
         self.state.log.write_text(SYNCED)
         self.signals = run_fake_server(self.state)
-        self.guard = ResourceGuard(
-            self.state, ServerProcess(self.state, LogCopy(self.state.log), list), str(root / "proc")
-        )
+        self.state.view_now = f"{UUID_A} {UUID_A}/galera-1/10.0.0.1:3306"
+        self.session = FakeSession(server("Primary Synced", UUID_A, UUID_B))
+        process = ServerProcess(self.state, LogCopy(self.state.log), list)
+        self.guard = ResourceGuard(self.state, process, self.session, str(root / "proc"))
 
     def restarts(self, turns: int = 40) -> bool:
         for _ in range(turns):
@@ -124,6 +133,26 @@ def test_only_a_silent_server_without_a_free_descriptor_is_restarted(
 )
 def test_a_lost_notification_restarts_the_server(member: Guarded, failure: str, is_restarted: bool) -> None:
     member.state.log.write_text(SYNCED + LOST.format(failure))
+    assert member.restarts() == is_restarted
+
+
+@pytest.mark.parametrize(
+    ("replies", "status", "is_primary", "is_restarted"),
+    [
+        (server("Primary Synced", UUID_A), "synced", True, False),
+        (server("Primary Synced", UUID_B), "synced", True, True),
+        (server("Primary Synced", UUID_A), "donor", True, True),
+        (server("Primary Synced", UUID_A), "synced", False, True),
+        (server("Primary Joined"), "joined", True, False),
+        (server("Disconnected Joining"), "initialized", True, False),
+        (server("non-Primary Initialized"), "synced", True, True),
+        (server("non-Primary Initialized"), "connected", False, False),
+        ({"": SqlError(1040, "Too many connections")}, "synced", True, False),
+    ],
+)
+def test_the_server_must_confirm_a_lost_notification(member, replies, status, is_primary, is_restarted):
+    member.state.log.write_text(SYNCED + LOST.format("11 (Resource temporarily unavailable)"))
+    member.session.replies, member.state.notified = replies, Notified(status=status, is_primary=is_primary)
     assert member.restarts() == is_restarted
 
 

@@ -176,6 +176,17 @@ def test_a_locked_member_learns_from_its_log_that_it_was_cut_off(tmp_path, answe
 
 
 @pytest.mark.parametrize(
+    ("last", "queue", "health"),
+    [("yes Synced", "0", "yes"), ("yes Synced", "1", "no"), ("no cluster status non-Primary", "0", "no")],
+    ids=["imitated", "its new view waits", "its new view is about to arrive"],
+)
+def test_a_member_with_weight_was_cut_off_only_if_a_view_waits(tmp_path, last, queue, health):
+    (tmp_path / "mariadbd.log").write_text("Shifting SYNCED -> OPEN (TO: 7)\n")
+    answer = DONOR | {"wsrep_cluster_weight": "3", "wsrep_local_recv_queue": queue}
+    assert FakeServer(tmp_path, last).healths([answer]) == [health]
+
+
+@pytest.mark.parametrize(
     ("polls", "stuck"),
     [
         ("10:13 10:13 10:13 10:13", 0),

@@ -10,6 +10,7 @@ from tests.unit.services.supervisor.fakes import (
     PID,
     FakeMember,
     FakePeers,
+    FakeSession,
     fill_directory,
     notified,
 )
@@ -24,7 +25,7 @@ class FakeJoiner:
     def __init__(self, root, log, answer=PRIMARY):
         self.member = FakeMember(root, notified=notified("joiner yes"))
         self.state, self.peers = self.member.state, FakePeers(answer)
-        self.state.was_primary = False
+        self.state.was_primary, self.session = False, FakeSession()
         self.state.log.write_text(log)
 
     def log(self, text):
@@ -33,7 +34,7 @@ class FakeJoiner:
     def killed_after(self, logged_at_36=""):
         """Check every four seconds for more than a minute, and once more after some."""
         clock, kills = self.member.clock, self.member.signals
-        watch = JoinWatch(self.state, self.peers, clock)
+        watch = JoinWatch(self.state, self.peers, self.session, clock)
         for seconds in [*range(0, 65, 4), 156]:
             clock.now = 100 + seconds
             watch.turn()
@@ -145,6 +146,14 @@ QUORUM = "WSREP: Quorum results:\n"
 )
 def test_a_joiner_ends_a_state_exchange_that_hangs(tmp_path, log, meanwhile, seconds):
     assert FakeJoiner(tmp_path, log).killed_after(meanwhile) == seconds
+
+
+@pytest.mark.parametrize("log", [VOID, component(0)], ids=["transfer", "exchange"])
+def test_a_joiner_is_not_restarted_while_it_applies_transactions(tmp_path, log):
+    """Their statements may imitate the log."""
+    joiner = FakeJoiner(tmp_path, log)
+    joiner.session.replies = {"": lambda: [("wsrep_last_committed", min(joiner.member.clock.now, 140))]}
+    assert joiner.killed_after() == 52
 
 
 def test_a_join_is_cancelled_although_the_directory_is_full(tmp_path, monkeypatch):
