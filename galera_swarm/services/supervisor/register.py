@@ -136,7 +136,7 @@ class Register:
             " ON DUPLICATE KEY UPDATE status = VALUES(status), altered = VALUES(altered),"
             f" ran = GREATEST({REGISTER}.ran, VALUES(ran))"
         )
-        self._scripts.run("BEGIN", statuses, self._see_events(), "COMMIT")
+        self._scripts.run("BEGIN", statuses, f"DELETE FROM {_SEEN}", self._see_events(), "COMMIT")
         if starts:
             self._scripts.run(
                 "BEGIN",

@@ -4,11 +4,13 @@ import itertools
 import time
 from collections.abc import Iterator
 from datetime import datetime
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
 
 from galera_swarm.services.supervisor.findings import tables_that_may_differ
+from galera_swarm.services.supervisor.register import Register
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import NOTES, Members, docker, eventually
 
@@ -200,6 +202,20 @@ def values_of(connection, statement):
     with connection.cursor() as cursor:
         cursor.execute(statement)
         return cursor.fetchall()
+
+
+def test_a_members_session_forgets_dropped_events(members: Members) -> None:
+    """Only its own session sees that table, so this test opens another with the member's code."""
+    seen = "SELECT name FROM mysql.galera_swarm_seen WHERE name = 'job_1'"
+    with members.connection(1, 20) as connection:
+        register = Register(SimpleNamespace(open=lambda: connection, rows=partial(values_of, connection)))
+        members.sql(1, "CREATE EVENT jobs.job_1 ON SCHEDULE AT NOW() + INTERVAL 1 DAY DO DO 0")
+        eventually("its record", lambda: bool(members.sql(1, seen.replace("seen", "events"))))
+        register.record(starts=False)
+        assert values_of(connection, seen)
+        members.sql(1, "DROP EVENT jobs.job_1")
+        register.record(starts=False)
+        assert not values_of(connection, seen)
 
 
 def test_the_events_outlast_the_runners_supervisor(members: Members) -> None:
