@@ -15,14 +15,14 @@ from galera_swarm.services.supervisor.election.rounds import table_for
 from galera_swarm.services.supervisor.election.running import Split, find_split, should_step_down
 from galera_swarm.services.supervisor.election.standing import Standing, standings_of
 from galera_swarm.services.supervisor.exchange.peers import Peers
-from galera_swarm.services.supervisor.lifecycle.server_process import ServerProcess
+from galera_swarm.services.supervisor.lifecycle.server_process import BROKEN_SERVER_SECONDS, ServerProcess
 from galera_swarm.services.supervisor.member import Answer, Phase
 from galera_swarm.services.supervisor.reports import Reports
 from galera_swarm.services.supervisor.server_log import last_lines
 from galera_swarm.services.supervisor.transfers.failures import SST_FAILURES
 from galera_swarm.services.supervisor.volume import MARK
 
-_NO_QUORUM_SECONDS, _BROKEN_SERVER_SECONDS = 2, 10
+_NO_QUORUM_SECONDS = 2
 #: A dead peer must not hold up the search for a split brain, so its answer gets only 2 s more than usual.
 _SPLIT_WAITED = 10
 
@@ -164,7 +164,7 @@ class ComponentWatch:
                     inconsistency.record_lost_vote(self._state, KeptData(self._state.volume))
             # After a SHUTDOWN statement, it needs time to flush pages. The second line is Percona's.
             is_shutdown = "Normal shutdown" in log or "Received SHUTDOWN from user" in log
-            seconds = None if is_shutdown else _BROKEN_SERVER_SECONDS
+            seconds = None if is_shutdown else BROKEN_SERVER_SECONDS
             self._stop("The server has left the cluster by itself; restarting it", seconds)
 
     def _check_lost_quorum(self, seconds: int) -> None:

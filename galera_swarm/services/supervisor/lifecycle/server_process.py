@@ -21,7 +21,9 @@ _LOG_BYTES = 8 << 20
 #: By default, glibc learns to keep freed blocks of up to 32 MiB, so ending a session might free nothing
 #: (memory_guard.py).
 _MALLOC = {"MALLOC_MMAP_THRESHOLD_": str(4 << 20), "MALLOC_TRIM_THRESHOLD_": str(8 << 20)}
-_IDLE_SECONDS, _JOINER_SECONDS, _DONOR_SECONDS = 60, 3, 10
+_IDLE_SECONDS, _JOINER_SECONDS = 60, 3
+#: For the shutdown of a server that may hang in it, such as a stuck donor.
+BROKEN_SERVER_SECONDS = 10
 
 
 class LogCopy:
@@ -133,7 +135,7 @@ class ServerProcess:
         self._drain()
         if has_exited.is_set() and not self.is_stopping:  # The drain may have reached the next run.
             self._state.drain = Drain.NONE
-        self.stop_for_election(has_exited, _DONOR_SECONDS)
+        self.stop_for_election(has_exited, BROKEN_SERVER_SECONDS)
 
     def stop_for_good(self) -> bool:
         """Return False if there is no server to wait for. A Primary member first drains its clients."""

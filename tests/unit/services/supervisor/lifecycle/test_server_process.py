@@ -46,7 +46,7 @@ def member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Supervis
     # Outside a container, the search for leftover SST scripts would find those of other programs.
     monkeypatch.setattr(programs, "parents", dict)
     monkeypatch.setattr(server_process, "_JOINER_SECONDS", 0.05)
-    monkeypatch.setattr(server_process, "_DONOR_SECONDS", 0.05)
+    monkeypatch.setattr(server_process, "BROKEN_SERVER_SECONDS", 0.05)
     with ThreadPoolExecutor(2) as pool:
         yield (made := Supervised(tmp_path, pool))
         made.state.signal_server(SIGKILL)
