@@ -85,13 +85,20 @@ def restore(
         _fetch(first, uuid, plan, [wanted, *(["no-events"] if disables_events else [])], find_other)
         states = _states(agents)
         _check_space(states, first.member, int(states[first.member].get("bytes") or 0))
-    reached = states[first.member]["reached"]
     with planned_work(outputs, "restore", stops_database=True):
         if behind:
             _swap(outputs, agents, first, uuid)
         print_progress("starting every member")  # an absent one starts once there is a server for it
         scale(_manager(outputs, agents).session, all_members, 1)
         _await_synced(outputs, agents)
+    _finish(agents, stack, cluster, states[first.member])
+    if unarchived:
+        done = f"{cluster} is restored to the end of its archive"
+        raise PartlyDoneError(done, [unarchived])
+
+
+def _finish(agents: Sequence[Agent], stack: str, cluster: str, restored: Mapping[str, str]) -> None:
+    """restored: the state of the member that has received the data."""
     try:
         recreate_declared(stack)
     except OperationError:
@@ -99,12 +106,9 @@ def restore(
         _settle(agents)
         raise
     _settle(agents)
-    print_progress(f"{cluster} is restored; the last transaction in it is {reached}")
-    if "no-events" in states[first.member]["from"].split():
+    print_progress(f"{cluster} is restored; the last transaction in it is {restored['reached']}")
+    if "no-events" in restored["from"].split():
         print_progress("its events are disabled; ALTER EVENT … ENABLE starts one")
-    if unarchived:
-        done = f"{cluster} is restored to the end of its archive"
-        raise PartlyDoneError(done, [unarchived])
 
 
 def _fetch(first: Agent, uuid: str, plan: Plan, words: Sequence[str], find_other: Callable[[], str]) -> None:
