@@ -11,17 +11,14 @@ from itertools import pairwise
 from pathlib import Path
 from typing import IO, Final, cast
 
+from galera_swarm.services.agent_common.dumps import DECOMPRESSORS
 from galera_swarm.services.agent_common.tokens import tokens
 
 #: Bytes to search for CREATE DATABASE. Limited, because every `up` repeats the search.
 MOST_READ: Final = 32 * 1024 * 1024
 #: Bytes to read for the first statements, or the last.
 HEAD: Final = 256 * 1024
-#: The magic number of zstd. Python can be built without it, so the first member checks these scripts.
-ZSTANDARD: Final = b"\x28\xb5\x2f\xfd"
 
-_GZIP: Final = b"\x1f\x8b"
-_XZ: Final = b"\xfd7zXZ\x00"
 _CHUNK: Final = 1024 * 1024
 
 #: How many leading words of a statement are examined.
@@ -54,6 +51,11 @@ def head(path: Path) -> bytes:
     """
     with closing(_opened(path)) as text:
         return text.read(HEAD)
+
+
+def is_zstandard(beginning: bytes) -> bool:
+    """Python can be built without it, so the first member checks these scripts."""
+    return DECOMPRESSORS.get(beginning[:2]) == "zstd"
 
 
 def tail(path: Path) -> bytes:
@@ -136,7 +138,7 @@ def _created(statement: str) -> CreatedDatabase:
 
 def _opened(path: Path) -> IO[bytes]:
     with path.open("rb") as file:
-        beginning = file.read(len(_XZ))
-    if beginning.startswith(_GZIP):
+        program = DECOMPRESSORS.get(file.read(2))
+    if program == "gzip":
         return cast("IO[bytes]", gzip.open(path))
-    return lzma.open(path) if beginning == _XZ else path.open("rb")
+    return lzma.open(path) if program == "xz" else path.open("rb")

@@ -9,6 +9,8 @@ from itertools import chain, islice
 
 #: How a dump's header and its last line begin. A dump without comments has neither.
 HEADERS, LAST_LINE = (b"-- MySQL dump ", b"-- MariaDB dump "), b"-- Dump completed"
+#: The program that decompresses each format, by the format's first two bytes.
+DECOMPRESSORS = {b"\x1f\x8b": "gzip", b"\xfd7": "xz", b"(\xb5": "zstd"}
 _USE_MYSQL = b"USE `mysql`;"
 #: This replaces that statement where a dump's system tables are incompatible with ours.
 _FOREIGN_ACCOUNTS = (

@@ -18,10 +18,10 @@ from galera_swarm.settings.checks.check import Check, Context
 from galera_swarm.settings.model.database import Database
 from galera_swarm.settings.problems import Problem, show
 from galera_swarm.settings.sql_script import (
-    ZSTANDARD,
     CreatedDatabase,
     created_databases,
     head,
+    is_zstandard,
     names_no_database,
     tail,
 )
@@ -81,7 +81,7 @@ def dumps(context: Context) -> Iterator[Problem]:
         if path.name.lower().endswith(".sh") or _fault(path) is not None:
             continue
         beginning = head(path)
-        if not beginning.startswith(ZSTANDARD):
+        if not is_zstandard(beginning):
             yield from _dump(path, beginning.decode(errors="replace"), database)
 
 
@@ -102,7 +102,7 @@ def _fault(path: Path) -> str | None:
 def _fault_of_ending(path: Path) -> str | None:
     """Find an SQL script that is empty or truncated. A dump without comments lacks the header too."""
     beginning = head(path)
-    if path.name.lower().endswith(".sh") or beginning.startswith(ZSTANDARD):
+    if path.name.lower().endswith(".sh") or is_zstandard(beginning):
         return None
     if not beginning.removeprefix(BOM_UTF8).strip():
         return "is empty, which usually means that the dump failed: repeat the dump, or remove the file"

@@ -9,10 +9,7 @@ from threading import Thread
 from typing import IO
 
 from galera_swarm.cli.operations.errors import OperationError
-from galera_swarm.services.agent_common.dumps import HEADERS, LAST_LINE
-
-#: The program for each format, by the format's first bytes.
-_PROGRAMS = {b"\x1f\x8b": "gzip", b"\xfd7": "xz", b"(\xb5": "zstd"}
+from galera_swarm.services.agent_common.dumps import DECOMPRESSORS, HEADERS, LAST_LINE
 
 
 def unpacked(source: io.BufferedReader) -> Iterator[bytes]:
@@ -31,7 +28,7 @@ def unpacked(source: io.BufferedReader) -> Iterator[bytes]:
 
 
 def _lines(source: io.BufferedReader) -> Iterator[bytes]:
-    program = _PROGRAMS.get(source.peek(2)[:2])
+    program = DECOMPRESSORS.get(source.peek(2)[:2])
     if program is None:
         yield from source
         return

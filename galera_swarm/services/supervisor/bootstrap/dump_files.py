@@ -6,24 +6,21 @@ from collections import deque
 from pathlib import Path
 from typing import IO, cast
 
-from galera_swarm.services.agent_common.dumps import HEADERS, LAST_LINE
+from galera_swarm.services.agent_common.dumps import DECOMPRESSORS, HEADERS, LAST_LINE
 from galera_swarm.services.supervisor import programs
 from galera_swarm.services.supervisor.flavors.errors import SetupError
 
-_ZSTD = b"\x28\xb5\x2f\xfd"
-_PROGRAMS = {b"\x1f\x8b": "gzip", b"\xfd7zX": "xz", _ZSTD: "zstd"}
 _CREATE_DATABASE = re.compile(rb"""(^|[;"'])\s*CREATE\s+(DATABASE|SCHEMA)\s""", re.IGNORECASE)
 
 
-def _magic(path: Path) -> bytes:
+def _decompressor(path: Path) -> str | None:
     with path.open("rb") as file:
-        return file.read(4)
+        return DECOMPRESSORS.get(file.read(2))
 
 
 def start_reading(path: Path, errors: IO[bytes] | int = subprocess.DEVNULL) -> "subprocess.Popen[bytes]":
     """Return a process that prints the file's text."""
-    magic = _magic(path)
-    command = next(([name, "-dc"] for start, name in _PROGRAMS.items() if magic.startswith(start)), ["cat"])
+    command = [program, "-dc"] if (program := _decompressor(path)) else ["cat"]
     return programs.start([*command, path], stdout=subprocess.PIPE, stderr=errors, bufsize=1 << 20)
 
 
@@ -33,7 +30,7 @@ def text_of(reader: "subprocess.Popen[bytes]") -> IO[bytes]:
 
 def require_complete_zstd_dump(path: Path) -> None:
     """Raises SetupError. settings/checks/init_scripts.py does that earlier for all other formats."""
-    if _magic(path) != _ZSTD:
+    if _decompressor(path) != "zstd":
         return
     with start_reading(path) as reader:
         first = text_of(reader).read(1000)
