@@ -92,8 +92,11 @@ class Transitions:
 
     @property
     def is_cut_off(self) -> bool:
-        """It is OPEN without quorum, and then PRIMARY until it can request the transactions that it lacks."""
-        return self.state in ("OPEN", "PRIMARY")
+        """It is OPEN without quorum, and then PRIMARY until it can request the transactions that it lacks.
+
+        It is CLOSED once it has left the group, as after an eviction.
+        """
+        return self.state in ("OPEN", "PRIMARY", "CLOSED")
 
 
 class Drain(StrEnum):

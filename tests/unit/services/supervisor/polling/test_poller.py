@@ -165,10 +165,11 @@ def test_a_member_that_catches_up_after_a_lock_keeps_its_sessions(tmp_path):
     [
         ("", "yes"),
         ("Shifting SYNCED -> OPEN", "no"),
+        ("Shifting SYNCED -> OPEN\nShifting OPEN -> CLOSED", "no"),
         ("Shifting SYNCED -> OPEN\nShifting OPEN -> PRIMARY", "no"),
         ("Shifting SYNCED -> OPEN\nRestored state OPEN -> SYNCED", "yes"),
     ],
-    ids=["truncated", "cut off", "back, but behind", "back"],
+    ids=["truncated", "cut off", "evicted", "back, but behind", "back"],
 )
 def test_a_locked_member_learns_from_its_log_that_it_was_cut_off(tmp_path, answers, relaxed, log, health):
     (tmp_path / "mariadbd.log").write_text(f"{log} (TO: 7)\n")
