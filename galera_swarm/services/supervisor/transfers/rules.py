@@ -141,10 +141,10 @@ class Retry:
 def follow_join(before: Join, seen: Joiner) -> tuple[Join, Retry | None]:
     is_aborted, now = is_transfer_aborted(seen.log), seen.now
     is_alone = seen.answers is not None and not has_primary(seen.answers)
-    if seen.position != before.position:
+    if seen.position and before.position not in ("", seen.position):  # A late answer is no progress.
         before = replace(before, aborted_since=now, exchange_since=now)
     join = Join(
-        position=seen.position,
+        position=seen.position or before.position,
         is_aborted=is_aborted,
         aborted_since=before.aborted_since if before.is_aborted else now,
         checks_without_primary=before.checks_without_primary + 1 if is_alone else 0,

@@ -1,9 +1,11 @@
 """When a joiner starts over."""
 
+from itertools import cycle
 from signal import SIGKILL
 
 import pytest
 
+from galera_swarm.services.supervisor.sql import SqlError
 from galera_swarm.services.supervisor.transfers.joiner import JoinWatch, report_sst
 from providers.galera.reports import parse_report
 from tests.unit.services.supervisor.fakes import (
@@ -154,6 +156,19 @@ def test_a_joiner_is_not_restarted_while_it_applies_transactions(tmp_path, log):
     joiner = FakeJoiner(tmp_path, log)
     joiner.session.replies = {"": lambda: [("wsrep_last_committed", min(joiner.member.clock.now, 140))]}
     assert joiner.killed_after() == 52
+
+
+@pytest.mark.parametrize("log", [VOID, component(0)], ids=["transfer", "exchange"])
+def test_a_late_answer_of_the_joiner_is_no_progress(tmp_path, log):
+    joiner, answers = FakeJoiner(tmp_path, log), cycle([True, False])
+
+    def position():
+        if next(answers):
+            return [("wsrep_last_committed", 7)]
+        raise SqlError(2013, "timed out")
+
+    joiner.session.replies = {"": position}
+    assert joiner.killed_after() == 12
 
 
 def test_a_join_is_cancelled_although_the_directory_is_full(tmp_path, monkeypatch):
