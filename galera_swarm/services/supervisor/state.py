@@ -73,6 +73,9 @@ class OfRun:
     last_poll: Result = _NOT_POLLED
     #: The position of the last poll, if the server has crashed or was killed since.
     died_at: int | None = None
+    lacked_descriptors: bool = False
+    #: The data is inconsistent, and the disk had no room for the mark.
+    owes_mark: bool = False
     drain: Drain = Drain.NONE
     #: The address of the joiner whose donor this member is.
     joiner: str = ""
@@ -92,7 +95,7 @@ class State(OfRun):
     """Each attribute has a single writer at a time, and its value is never changed in place.
 
     publish: as in `RunFiles`. wake_role: makes the writer role take a turn, which clients may be waiting for.
-    is_in_group: whether Galera listens for its peers. It stops that before it reports having left.
+    is_in_group: whether Galera listens for its peers. It stops that when it leaves.
     """
 
     name: str

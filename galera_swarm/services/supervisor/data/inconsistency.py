@@ -29,14 +29,16 @@ def is_logged(state: State) -> bool:
 
     A kill or crash in between leaves no verdict, so a failure after the last poll counts as a lost vote. If
     the log is lost with the container, the recovery looks for the failed write set instead. Here that file
-    only confirms the line.
+    only confirms the line, if the server was able to write it.
     """
     volume = state.volume
+    if state.owes_mark:
+        return True
     if any(map(_VERDICT.match, lines_with(state.log, "[ERROR]"))) and _follows_verdict(state):
         return True
     failures = filter(None, map(_APPLY_FAILED.search, lines_with(state.log, " apply failed: ")))
     return state.died_at is not None and any(
-        volume.room_left() or any(volume.data.glob(f"GRA_*_{failure[1]}[._]*"))
+        state.lacked_descriptors or volume.room_left() or any(volume.data.glob(f"GRA_*_{failure[1]}[._]*"))
         for failure in failures
         if int(failure[1]) > state.died_at
     )
@@ -64,7 +66,8 @@ def mark_if_logged(state: State) -> None:
         try:
             volume.write_durably(MARK, "inconsistent")
         except OSError:
-            # This needs no space, and forces an SST even if the container ends. Until then, the log counts.
+            state.owes_mark = True
+            # This needs no space, and forces an SST even if the container ends.
             with suppress(OSError):
                 volume.remove_durably(GRASTATE)
 

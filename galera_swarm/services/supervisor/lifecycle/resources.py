@@ -67,6 +67,8 @@ class ResourceGuard:
         """Return what the member lacks, if anything."""
         self._turns += 1
         self._without_descriptors = self._without_descriptors + 1 if self._is_out_of_descriptors() else 0
+        if self._without_descriptors:
+            self.state.lacked_descriptors = True
         if self._without_threads or self._turns % 3 == 0:
             self._without_threads = 0 if can_start_thread() else self._without_threads + 1
         if self._turns % 5 == 0:

@@ -131,6 +131,25 @@ def test_a_verdict_counts_only_if_galera_has_acted_on_it(member, attributes, sav
     assert (bool(vote_out(member)), (member.data / MARK).exists()) == (counts, counts)
 
 
+def test_a_verdict_on_a_full_disk_still_counts_after_space_was_freed(member: IdleMember) -> None:
+    def fake_refusal(*_args: str, **_options: bool) -> None:
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    member.paths.log.write_text(FAILED)
+    member.put({"grastate.dat": CRASHED})
+    member.volume.free_kib, member.volume.write, member.volume.remove_durably = 0, fake_refusal, fake_refusal
+    inconsistency.mark_if_logged(member.state)
+    member.volume.free_kib = 500_000
+    assert summary(member.find()) == "null - inconsistent"
+
+
+@pytest.mark.parametrize("lacked_descriptors", [True, False])
+def test_a_server_without_descriptors_cannot_save_its_failed_write_set(member, lacked_descriptors) -> None:
+    member.paths.log.write_text("2 [Warning] WSREP: Event 3 Write_rows_v1 apply failed: 24, seqno 11\n")
+    member.state.died_at, member.state.lacked_descriptors = 10, lacked_descriptors
+    assert inconsistency.is_logged(member.state) == lacked_descriptors
+
+
 @pytest.mark.parametrize("free", [0, 500_000])
 def test_a_full_disk_does_not_hide_an_inconsistency(member: IdleMember, free: int) -> None:
     member.state.was_primary, member.volume.free_kib = True, free

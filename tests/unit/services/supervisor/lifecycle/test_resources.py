@@ -119,7 +119,7 @@ def test_only_a_silent_server_without_a_free_descriptor_is_restarted(
         (process / f"fd/{descriptor}").mkdir(parents=True)
     (process / "limits").write_text(f"Max open files            {limit}     4096     files\n")
     member.state.last_poll, member.state.progress = poll, (time.monotonic() + 300, 7, "")
-    assert member.restarts() == is_restarted
+    assert member.restarts() == member.state.lacked_descriptors == is_restarted
 
 
 @pytest.mark.parametrize(
