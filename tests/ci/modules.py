@@ -17,7 +17,7 @@ SHIFTS = 43
 #: The most that one shift may hold, in minutes of one lane, unless it is a single module.
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
-STACK_MINUTES = {"spine": 3, "services": 5, "front": 2, "address": 3}
+STACK_MINUTES = {"spine": 3, "services": 5, "front": 2, "address": 3, "backups": 4}
 _PARENTS = {
     **dict.fromkeys(
         ("launcher", "sandbox", "services", "settings", "stack_yaml", "workstation"), "galera_swarm/"
@@ -421,14 +421,26 @@ MODULES = (
     Module("tutorial", 16, 35, _COMPOSE, alone=True, browser=True),
     Module("team", 7, 17, f"{_STATE_COPY} providers/ssh/ components/existing_servers.py"),
     Module("recover_state", 4, 6, f"{_STATE_COPY} operations/rotation/ssh_key.py"),
+    # Stacks with backups.
+    Module(
+        "backups/clone",
+        10,
+        12,
+        f"{_BACKUP} commands/backups.py tests/e2e/backups/stack_commands.py",
+        "backups",
+    ),
+    Module("backups/in_place", 3, 12, f"{_BACKUP} {_AGENT}", "backups"),
+    Module("backups/mirror", 4, 42, "components/backup/ services/backup/backup_agent/mirror.py", "backups"),
+    Module(
+        "backups/new_repository",
+        3,
+        42,
+        "components/backup/ components/swarm_service.py components/service_spec.py",
+        "backups",
+    ),
     # Stacks with further services.
     Module("services/aerospike", 12, 32, "components/aerospike/ providers/aerospike/ services/aerospike/"),
     Module("services/alerts", 14, 11, _MONITORING),
-    Module("services/backup_mirror", 9, 42, "components/backup/ services/backup/backup_agent/mirror.py"),
-    Module("services/backup_copy", 6, 20, "operations/backup/copy providers/backup/password.py"),
-    Module(
-        "services/clone", 5, 18, "components/backup/ commands/backups.py tests/e2e/services/stack_commands.py"
-    ),
     Module("services/consul", 5, 7, _CONSUL, "services"),
     Module(
         "services/dev_full",
@@ -440,7 +452,6 @@ MODULES = (
     Module("services/diagnosis", 7, 22, _DIAGNOSIS),
     Module("services/etcd", 11, 7, f"{_ETCD} operations/etcd/", "services"),
     Module("services/renewal", 7, 8, "providers/pki/", "services"),
-    Module("services/restore", 13, 12, f"{_BACKUP} {_AGENT}"),
     Module("services/running_service", 1, 7, "providers/swarm/running_service.py", "services"),
     Module("services/standby", 18, 21, _STANDBY),
     Module("services/three_to_five_to_three", 9, 8, f"{_ETCD} {_CONSUL}", "services"),
@@ -503,9 +514,6 @@ MODULES = (
     Module("server_checks", 6, 34, "client/server_ components/host/shell/survey.sh operations/doctor/"),
     Module("aged", 8, 38, "providers/swarm/node_certificates.py operations/repair/certificates.py"),
     Module("power_cut", 2, 11, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
-    Module(
-        "new_repository", 6, 19, "components/backup/ components/swarm_service.py components/service_spec.py"
-    ),
     Module("readme_elsewhere", 40, 39, "README.md tests/e2e/fresh_machine.py", alone=True),
     Module(
         "install",

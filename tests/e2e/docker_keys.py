@@ -182,7 +182,7 @@ APART: Mapping[str, str] = {
     "wordpress.uploads.s3AccessKey": "needs a bucket",
     "wordpress.uploads.s3SecretKey": "needs a bucket",
     **{
-        f"backup.restoreFrom.{key}": "needs another stack's repository: services/test_clone.py"
+        f"backup.restoreFrom.{key}": "needs another stack's repository: backups/test_clone.py"
         for key in (
             *("kind", "server", "path", "password", "clusterName", "endpoint", "bucket", "prefix"),
             *("region", "caCertificate", "accessKey", "secretKey"),

@@ -37,6 +37,12 @@ _COMMAND_SECONDS = 4 * PATIENCE_SECONDS
 MEMBER = r"^\S*mariadbd \S+ --wsrep-cluster-address="
 
 
+def keys_for_power_cuts() -> dict[str, str]:
+    """A power cut needs a filesystem that the kernel can shut down. Most cannot do that with btrfs."""
+    has_shutdown = re.search(r" btrfs_(ioctl_)?shutdown\b", Path("/proc/kallsyms").read_text())
+    return {} if has_shutdown else {"host.dataDisk.filesystem": "ext4"}
+
+
 def print_progress(text: str) -> None:
     print(f"{time.strftime('%H:%M:%S', time.gmtime())} {text}", flush=True)
 
@@ -84,10 +90,7 @@ class Site:
         else:
             stack.config = dev_config()
             own = {"servers.hostnamePrefix": stack.name, "cloud.sshKeyFile": str(self.directory / "ssh_key")}
-            # A power cut needs a filesystem that the kernel can shut down. Most cannot do that with btrfs.
-            if not re.search(r" btrfs_(ioctl_)?shutdown\b", Path("/proc/kallsyms").read_text()):
-                own["host.dataDisk.filesystem"] = "ext4"
-            for key, value in (own | self.settings).items():
+            for key, value in (own | keys_for_power_cuts() | self.settings).items():
                 stack.set(key, value)
             stack.run("init")
         if self.commit:
