@@ -319,6 +319,10 @@ class Repository:
 class SourceRepository(Repository):
     """Another stack's repository, whose cluster may have another name."""
 
+    def catalogue(self, wanted: str = "-") -> Catalogue:
+        """Return the snapshots as any other reader gets them, even if this stack once wrote there."""
+        return without_other_stacks(self._listed(), "") if wanted == "-" else self._listed()
+
     def owned(self, *, takes_over: bool = False) -> Catalogue:  # noqa: ARG002 -- as in the base class
         """Raise ForeignError, since nothing is written to another stack's repository."""
         message = "the repository of backup.restoreFrom is read-only"
