@@ -17,7 +17,7 @@ SHIFTS = 43
 #: The most that one shift may hold, in minutes of one lane, unless it is a single module.
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
-STACK_MINUTES = {"spine": 3, "services": 5, "front": 2, "address": 3, "backups": 4}
+STACK_MINUTES = {"spine": 3, "services": 5, "front": 2, "address": 3, "backups": 6}
 _PARENTS = {
     **dict.fromkeys(
         ("launcher", "sandbox", "services", "settings", "stack_yaml", "workstation"), "galera_swarm/"
@@ -194,7 +194,7 @@ MODULES = (
     Module("galera_service/backup_history", 9, 29, _AGENT),
     Module("galera_service/backup_proof", 6, 31, f"{_AGENT} operations/backup/restore.py"),
     Module("galera_service/backup_replicated", 6, 20, _AGENT),
-    Module("galera_service/consistency", 6, 19, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
+    Module("galera_service/consistency", 6, 20, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
     Module(
         "galera_service/resync",
         3,
@@ -231,7 +231,7 @@ MODULES = (
         f"{_SST} {_supervisor('flavors/options', 'polling/client', 'sql')} providers/members/",
     ),
     Module(
-        "galera_service/sizing", 1, 19, "settings/sizing.py settings/provider_o components/galera/timeouts"
+        "galera_service/sizing", 1, 20, "settings/sizing.py settings/provider_o components/galera/timeouts"
     ),
     Module("galera_service/datacenters", 3, 22, _DATACENTERS),
     Module("galera_service/schema_sync", 1, 0, _supervisor("data/schema_sync")),
@@ -257,7 +257,7 @@ MODULES = (
     Module(
         "galera_service/events",
         3,
-        19,
+        12,
         _supervisor("event", "register", "schedule", "alter_events", "findings"),
     ),
     Module("galera_service/events_mysql", 1, 31, _supervisor("register", "schedule")),
@@ -296,11 +296,11 @@ MODULES = (
     Module("galera_service/replication_mysql", 7, 20, _REPLICATION),
     Module("galera_service/replication_exact", 3, 20, _REPLICATION),
     Module("galera_service/replication_managed", 3, 19, _MANAGED),
-    Module("galera_service/replication_source", 3, 19, _SOURCES),
+    Module("galera_service/replication_source", 3, 42, _SOURCES),
     Module(
         "galera_service/advised_sql", 1, 38, "services/replication/replication_agent/checks status/tables.py"
     ),
-    Module("galera_service/replication_members", 2, 19, _PRIMARY),
+    Module("galera_service/replication_members", 2, 40, _PRIMARY),
     Module("galera_service/replication_copy", 4, 21, _COPY),
     Module("galera_service/rules", 5, 32, f"{_ALERTS} tests/e2e/galera_service/alert_cases.py"),
     Module("galera_service/server_rules", 1, 34, f"{_ALERTS} client/server_ components/host/shell/priority"),
@@ -327,7 +327,7 @@ MODULES = (
     Module("galera_service/resources", 3, 15, _supervisor("lifecycle/resources", "tasks")),
     Module("galera_service/frameworks", 4, 32, "docs/how-to/connect.md tests/e2e/galera_service/frameworks/"),
     Module("galera_service/installers", 5, 40, "tests/e2e/galera_service/applications/"),
-    Module("galera_service/tls", 5, 12, _TLS),
+    Module("galera_service/tls", 5, 42, _TLS),
     Module(
         "galera_service/trial",
         1,
@@ -373,7 +373,7 @@ MODULES = (
         "galera_service/own_accounts", 3, 24, "client/accounts operations/repair/ operations/consistency/"
     ),
     # Stacks with the database alone.
-    Module("galera_stack/all_expired", 6, 12, f"{_HOMOGENEOUS} providers/pki/expired.py"),
+    Module("galera_stack/all_expired", 6, 18, f"{_HOMOGENEOUS} providers/pki/expired.py"),
     Module("galera_stack/alone", 7, 31, f"{_HOMOGENEOUS} components/data_guard.py settings/stored.py"),
     Module(
         "galera_stack/birth", 4, 0, f"{_HOSTS} providers/galera/birth operations/deploy/recovery", "spine"
@@ -424,17 +424,17 @@ MODULES = (
     # Stacks with backups.
     Module(
         "backups/clone",
-        10,
+        16,
         12,
         f"{_BACKUP} commands/backups.py tests/e2e/backups/stack_commands.py",
         "backups",
     ),
-    Module("backups/in_place", 3, 12, f"{_BACKUP} {_AGENT}", "backups"),
-    Module("backups/mirror", 4, 42, "components/backup/ services/backup/backup_agent/mirror.py", "backups"),
+    Module("backups/in_place", 4, 19, f"{_BACKUP} {_AGENT}", "backups"),
+    Module("backups/mirror", 7, 19, "components/backup/ services/backup/backup_agent/mirror.py", "backups"),
     Module(
         "backups/new_repository",
-        3,
-        42,
+        5,
+        19,
         "components/backup/ components/swarm_service.py components/service_spec.py",
         "backups",
     ),
