@@ -188,12 +188,14 @@ def fill(held: contextlib.ExitStack, endpoint: Endpoint) -> None:
         held.enter_context(contextlib.closing(connect(endpoint, "a-word", user="visitor")))
 
 
-def polling_session(members: Members, number: int) -> int:
+def polling_session(root: pymysql.Connection) -> int:
     """Return the newest session in which a member polls its own server; 0 if there is none."""
     asked = (
         "SELECT IFNULL(MAX(id), 0) FROM information_schema.processlist WHERE user = 'galera_swarm_monitor'"
     )
-    return int(members.sql(number, asked)[0][0])
+    with root.cursor() as cursor:
+        cursor.execute(asked)
+        return int(cursor.fetchone()[0])
 
 
 def test_a_members_poller_reconnects_without_a_new_client(balancers: Balancers) -> None:
@@ -203,11 +205,12 @@ def test_a_members_poller_reconnects_without_a_new_client(balancers: Balancers) 
 
     def one_client_had_several() -> bool:
         client = members.supervisor(number)
-        if session := polling_session(members, number):
+        if session := polling_session(root):
             sessions.setdefault(client, set()).add(session)
         return len(sessions.get(client, ())) > 2  # the client may have changed between the two questions
 
-    eventually("one client with several sessions", one_client_had_several)
+    with members.connection(number, 60) as root:
+        eventually("one client with several sessions", one_client_had_several)
     balancers.await_checks(number, "yes Synced")
 
 
@@ -221,9 +224,10 @@ def test_a_member_full_of_clients_refuses_the_next_and_keeps_those_it_has(balanc
         kept = held.enter_context(contextlib.closing(connect(endpoint, "a-word", user="visitor")))
         with pytest.raises(pymysql.err.OperationalError, match="Too many connections"):
             fill(held, endpoint)
+        root = held.enter_context(members.connection(number, 60))
         # By then the member's own poller has had to reconnect.
-        before = polling_session(members, number)
-        eventually("another look", lambda: polling_session(members, number) > before)
+        before = polling_session(root)
+        eventually("another look", lambda: polling_session(root) > before)
         balancers.await_checks(number, "yes ")
         with kept.cursor() as cursor:
             cursor.execute("SELECT @@wsrep_node_name")
