@@ -16,7 +16,6 @@ from urllib.request import urlopen
 import pymysql
 import pytest
 
-from providers.galera.sql import ACCESS_DENIED
 from tests.e2e.cloud import boot_servers, kill_servers, node_container
 from tests.e2e.cluster import Cluster, Member
 from tests.e2e.figures import Figures
@@ -64,7 +63,7 @@ def serves_clear_text(cluster: Cluster, member: Member) -> bool:
     try:
         pymysql.connect(**at, user="plain", password="of-the-test", ssl_disabled=True).close()
     except pymysql.err.OperationalError as exc:
-        if exc.args[0] != ACCESS_DENIED:  # MariaDB 10.11 does not name the cause
+        if "insecure transport" not in str(exc):
             raise
         return False
     return True
