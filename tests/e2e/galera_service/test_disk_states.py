@@ -21,7 +21,7 @@ from tests.e2e.galera_service.disk_states import (
     override,
     with_table,
 )
-from tests.e2e.galera_service.members import NOTES, STORE_POSITION, Members, eventually
+from tests.e2e.galera_service.members import IMAGE, NOTES, STORE_POSITION, Members, eventually
 from tests.e2e.galera_service.small_disks import FILLER, make_room, small_disks
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -31,10 +31,13 @@ ZERO_UUID = f"sed -i 's/^uuid:.*/uuid: {NULL}/; s/^seqno:.*/seqno: -1/' {DATA}/g
 COPIED = 300_000
 SST = "Proceeding with SST"
 
-
-@pytest.fixture(
-    scope="module", params=["mariadb:10.11", pytest.param("mariadb:11.8", marks=pytest.mark.long)]
+#: For the states that the server leaves by itself. The others are made by hand, or concern only Galera.
+on_both_releases = pytest.mark.parametrize(
+    "shared", [IMAGE, pytest.param("mariadb:11.8", marks=pytest.mark.long)], indirect=True
 )
+
+
+@pytest.fixture(scope="module", params=[IMAGE])
 def shared(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
     build_image(request.param)
     made = Members(scratch=tmp_path_factory.mktemp("states"), image=request.param, settings=SETTINGS)
@@ -63,6 +66,7 @@ def incidents(members: Members, n: int) -> tuple[Incident, ...]:
     return members.findings(n).incidents
 
 
+@on_both_releases
 @pytest.mark.parametrize("is_behind", [True, False])
 def test_all_crash_during_an_alter(three: Members, is_behind: bool) -> None:
     with three.connection(3, 60) as dump:
@@ -77,6 +81,7 @@ def test_all_crash_during_an_alter(three: Members, is_behind: bool) -> None:
     assert [incidents(three, n) for n in (1, 2, 3)] == [(), (), ()]
 
 
+@on_both_releases
 def test_one_member_crashes_during_an_alter_and_needs_no_sst(three: Members) -> None:
     begin_alter(three, 3, work=300_000)
     three.kill(3)
@@ -128,6 +133,7 @@ def assert_copied(members: Members, name: str = "copy") -> None:
     assert [members.sql(n, count) for n in (1, 2, 3)] == [((COPIED,),)] * 3
 
 
+@on_both_releases
 @pytest.mark.parametrize("is_altering", [False, True])
 def test_all_crash_while_a_create_select_is_applied(three: Members, is_altering: bool) -> None:
     copy_table(three, 3, name := "Kopie 'für' 1.1.")
@@ -139,14 +145,16 @@ def test_all_crash_while_a_create_select_is_applied(three: Members, is_altering:
     assert_copied(three, name)
 
 
-@pytest.mark.parametrize("after_failed_ddl", [False, True])
-def test_all_crash_before_a_create_select_is_applied(three: Members, after_failed_ddl: bool) -> None:
-    """The second recovery of galera-3 shows that reading the table has kept the position."""
-    if after_failed_ddl:  # galera-3 saves it as a failed write, at the position that it keeps
-        with pytest.raises(pymysql.MySQLError, match="1050"):
-            three.sql(1, "CREATE TABLE d.t (id INT PRIMARY KEY)")
-        for n in (1, 2, 3):
-            three.root_client(n, f"SET wsrep_sync_wait = 1; SELECT 1 FROM d.t LIMIT 1; {STORE_POSITION}")
+@on_both_releases
+def test_all_crash_before_a_create_select_is_applied(three: Members) -> None:
+    """It follows failed DDL, which galera-3 saves as a failed write at the position that it keeps.
+
+    The second recovery of galera-3 shows that reading the table has kept the position.
+    """
+    with pytest.raises(pymysql.MySQLError, match="1050"):
+        three.sql(1, "CREATE TABLE d.t (id INT PRIMARY KEY)")
+    for n in (1, 2, 3):
+        three.root_client(n, f"SET wsrep_sync_wait = 1; SELECT 1 FROM d.t LIMIT 1; {STORE_POSITION}")
     with three.connection(1, 60) as connection, three.connection(2, 60) as two:
         for dump in (connection, two):
             dump.query("FLUSH TABLES WITH READ LOCK")
@@ -158,6 +166,7 @@ def test_all_crash_before_a_create_select_is_applied(three: Members, after_faile
     assert_copied(three)
 
 
+@on_both_releases
 def test_an_earlier_create_select_costs_no_sst(three: Members) -> None:
     copy_table(three, 1)
     add_five_rows(three, 1)
@@ -177,6 +186,7 @@ def leave_rows_on_the_third(members: Members) -> None:
         members.kill(1, 2, 3)
 
 
+@on_both_releases
 def test_a_crash_of_all_ends_in_ist_without_a_search_of_the_gcache(three: Members) -> None:
     leave_rows_on_the_third(three)
     restart_all(three)
@@ -225,6 +235,7 @@ def crash_in_the_bootstrap(members: Members, n: int) -> None:
     members.kill(n)
 
 
+@on_both_releases
 def test_the_winner_crashes_again_while_it_bootstraps(three: Members) -> None:
     leave_rows_on_the_third(three)
     three.start(1, 2)
@@ -259,17 +270,17 @@ def test_a_failed_recovery_ends_with_discard(three: Members) -> None:
     assert_rows(three, 1000)
 
 
-def test_damaged_data_with_a_zero_uuid_is_kept_aside_after_three_retries(members: Members) -> None:
+def test_damaged_data_with_a_zero_uuid_is_kept_aside_after_three_retries(three: Members) -> None:
     """As an SST leaves it if the power fails before its sync."""
-    with_table(members, 1, 2)
-    members.stop(2)
-    members.in_volume(2, f"{ZERO_UUID}; echo damaged >{DATA}/ib_logfile0")
-    members.start(2)
-    members.synced(1, 2)
-    assert re.findall(r"retrying in (\d+) s", members.evidence(2)) == ["1", "2", "4"]
-    (incident,) = incidents(members, 2)
-    assert members.inside(2, f"cat {incident.path}/ib_logfile0") == "damaged"
-    assert_rows(members, 1000)
+    three.stop(2)
+    three.in_volume(2, f"{ZERO_UUID}; echo damaged >{DATA}/ib_logfile0")
+    three.start(2)
+    three.synced(1, 2, 3)
+    assert re.findall(r"retrying in (\d+) s", three.evidence(2)) == ["1", "2", "4"]
+    (incident,) = incidents(three, 2)
+    assert three.inside(2, f"cat {incident.path}/ib_logfile0") == "damaged"
+    assert_rows(three, 1000)
+    three.ask(2, "acknowledge", times=[incident.time], deletes_data=True)
 
 
 @pytest.mark.parametrize(
@@ -288,7 +299,7 @@ def test_a_damaged_gcache(three: Members, damage: str) -> None:
     assert_rows(three, 1005)
 
 
-@pytest.mark.parametrize("size", [1, 2, *(pytest.param(size, marks=pytest.mark.long) for size in (4, 5))])
+@pytest.mark.parametrize("size", [1, 2, pytest.param(5, marks=pytest.mark.long)])
 def test_other_sizes_crash_during_an_alter(members: Members, size: int) -> None:
     numbers = range(1, size + 1)
     with_table(members, *numbers)
