@@ -15,7 +15,7 @@ from tests.faults.soak.bookings import Bookings
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def cluster(request: pytest.FixtureRequest) -> Iterator[Balancers]:
     with default_cluster(is_release=request.param == "0.7.0", has_tls=False) as made:
         yield made
@@ -27,11 +27,8 @@ def cluster(request: pytest.FixtureRequest) -> Iterator[Balancers]:
 def test_the_next_writer_meets_a_backlog(cluster: Balancers, signal: str) -> None:
     """The fault of 0.7.0 needs a handover: after a kill, its sellers found nothing."""
     members, is_release = cluster.members, bool(cluster.files)
-    members.bootstrap(*NUMBERS)
     members.await_lifelines(*NUMBERS)
     former = int(cluster.agreed().removeprefix("galera-"))
-    for n in NUMBERS:  # The previous test's backlog.
-        members.sql(n, "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT 1")
     bookings = Bookings(
         cluster.endpoints, [replace(cluster.endpoints[0], port=READER_PORT)], members.password
     )
