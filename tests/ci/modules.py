@@ -270,7 +270,7 @@ MODULES = (
     ),
     Module(
         "galera_service/lost_names",
-        5,
+        3,
         18,
         f"{_supervisor('exchange/', 'discovery/by_name')} services/load_balancer/discovery.lua",
     ),
@@ -282,7 +282,7 @@ MODULES = (
     ),
     Module(
         "galera_service/mixed_versions",
-        3,
+        2,
         7,
         f"{_supervisor('exchange/', 'election/table', 'data/own_answer')} components/galera/script_"
         " providers/members/ tests/e2e/galera_service/script_versions.py",
@@ -352,7 +352,7 @@ MODULES = (
     ),
     Module(
         "galera_service/sessions",
-        6,
+        4,
         36,
         f"{_supervisor('role', 'rules')} components/dead_peers.py services/load_balancer/writer.lua",
     ),
