@@ -10,7 +10,8 @@ def is_found_and_repaired(stack: Stack, cluster: Cluster) -> None:
     it.
     """
     # What only the writer has would be repaired without an operator.
-    first, _, last = cluster.writer_first()
+    last = cluster.writer_first()[-1]
+    first = next(member for member in cluster.members if member != last)
     cluster.ask(last, "CREATE DATABASE IF NOT EXISTS differs")
     cluster.ask(last, "SET STATEMENT wsrep_on = OFF FOR CREATE TABLE differs.alone (id INT PRIMARY KEY)")
     with witnessed(cluster):
