@@ -156,6 +156,7 @@ _CONSISTENCY = f"{_VOTED_OUT} {_supervisor('flavors/mariadb', 'control/')}"
 _RECOVERY = "services/galera/entrypoint " + _supervisor(
     "election/", "exchange/", "data/", "lifecycle/", "control/", "state", "volume", "member"
 )
+_UPGRADE = f"{_supervisor('lifecycle/upgrade')} providers/galera/upgrade_path.py tests/e2e/upgrades.py"
 _SST = "services/galera/wsrep_sst"
 _TLS = f"{_supervisor('lifecycle/certificates')} {_SST}"
 
@@ -376,10 +377,14 @@ MODULES = (
     Module("galera_stack/all_expired", 6, 18, f"{_HOMOGENEOUS} providers/pki/expired.py"),
     Module("galera_stack/alone", 7, 31, f"{_HOMOGENEOUS} components/data_guard.py settings/stored.py"),
     Module(
-        "galera_stack/birth", 4, 0, f"{_HOSTS} providers/galera/birth operations/deploy/recovery", "spine"
+        "galera_stack/birth",
+        4,
+        0,
+        f"{_HOSTS} {_UPGRADE} providers/galera/birth operations/deploy/recovery",
+        "spine",
     ),
     Module("galera_stack/certificates", 10, 1, _PKI, "spine"),
-    Module("galera_stack/differences", 6, 2, "operations/consistency/ status/consistency.py", "spine"),
+    Module("galera_stack/differences", 2, 2, "operations/consistency/ status/consistency.py", "spine"),
     Module("galera_stack/drift", 4, 2, "components/overlay_network.py providers/topology/", "spine"),
     Module("galera_stack/homogeneous", 30, 5, _HOMOGENEOUS),
     Module("galera_stack/homogeneous_changes", 24, 28, _HOMOGENEOUS, alone=True),
@@ -387,7 +392,7 @@ MODULES = (
     Module("galera_stack/network_options", 1, 13, "components/overlay_network.py tools/plugins/docker/"),
     Module(
         "galera_stack/spine",
-        9,
+        8,
         0,
         f"{_SWARM} components/galera/ providers/galera/ settings/ stack_yaml/",
         "spine",
@@ -400,10 +405,8 @@ MODULES = (
         alone=True,
     ),
     Module("galera_stack/trouble", 6, 14, f"{_HOSTS} providers/softlayer/ sandbox/"),
-    Module(
-        "galera_stack/upgrade", 12, 6, f"{_supervisor('lifecycle/upgrade')} providers/galera/upgrade_path.py"
-    ),
-    Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
+    Module("galera_stack/upgrade", 12, 6, _UPGRADE),
+    Module("galera_stack/words", 1, 0, "client/ operations/galera/", "spine"),
     Module("existing_servers", 15, 22, _EXISTING),
     Module(
         "login_habits", 35, 41, "providers/ssh/remote_command.py providers/ssh/path/ workstation/proxies.py"

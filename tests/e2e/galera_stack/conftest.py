@@ -5,6 +5,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.e2e.cloud import bring_images
+from tests.e2e.cluster import Cluster
 from tests.e2e.docker_keys import REACHING, merged
 from tests.e2e.stack import Stack, dev_config, temporary_stack
 
@@ -34,3 +35,14 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
         database=merged(dev_config()["database"], {**keys, "image": IMAGE}),
     ) as made:
         yield made
+
+
+@pytest.fixture(scope="package")
+def deployed(stack: Stack) -> None:
+    stack.up()
+
+
+@pytest.fixture(scope="module")
+def cluster(stack: Stack, deployed: None) -> Cluster:
+    """Return the members as the module finds them; an earlier one may have changed password or servers."""
+    return Cluster.of(stack.outputs())

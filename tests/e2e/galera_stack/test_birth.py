@@ -1,4 +1,7 @@
-"""The first `pulumi up` is killed at every stage, and the stack still comes up as if nothing had happened."""
+"""The first `pulumi up` is killed at every stage, and the stack still comes up as if nothing had happened.
+
+It begins on the older release series. An upgrade, which is killed too, takes it to that of the other modules.
+"""
 
 import functools
 import signal
@@ -6,14 +9,18 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.cloud import control, guests, on_node, ordered
+from tests.e2e.cloud import bring_images, control, guests, on_node, ordered
+from tests.e2e.cluster import Cluster
 from tests.e2e.ledger import Endpoint, Ledger, ask, endpoints_of, synced
-from tests.e2e.stack import Stack
+from tests.e2e.stack import Stack, await_condition
+from tests.e2e.upgrades import OLD, upgraded_with_no_way_back
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]
 
 
 def test_an_up_killed_at_every_stage_is_finished_by_the_next(stack: Stack, tmp_path: Path) -> None:
+    bring_images(OLD)
+    stack.set("database.image", OLD)
     before = ordered("spine-")
     assert set(stack.changes()) == {"create"}, "nothing is known yet, and nothing is there to be replaced"
 
@@ -42,6 +49,27 @@ def test_an_up_killed_at_every_stage_is_finished_by_the_next(stack: Stack, tmp_p
         assert ledger.lost_on(endpoint) == set()
         assert ask(endpoint, outputs["databaseRootPassword"], "SELECT n FROM by_script.t") == [(1,)]
     assert stack.changes() == {}
+
+
+def test_an_upgrade_is_finished_after_its_run_and_a_member_are_killed(stack: Stack) -> None:
+    cluster = Cluster.of(stack.outputs())
+    output = upgraded_with_no_way_back(stack, cluster, lambda: _crash_in_the_middle(stack, cluster))
+    assert "the swarm is updating the next one" not in output
+
+
+def _crash_in_the_middle(stack: Stack, cluster: Cluster) -> None:
+    """Kill a run and the first member, while that member's system tables are half upgraded."""
+    run = stack.start("up", "--yes", "--skip-preview")
+    end = "! pidof mariadb-upgrade || kill -9 $(pidof mariadbd)"
+
+    def is_ended() -> bool:
+        assert run.process.poll() is None, "\n".join(run.lines)
+        return any(cluster.on(member, end) for member in cluster.members)
+
+    try:
+        await_condition("mariadb-upgrade", is_ended, 600)
+    finally:
+        run.kill(signal.SIGKILL)
 
 
 def _fixed_after_its_refusal(stack: Stack, script: Path) -> None:

@@ -18,12 +18,6 @@ from tests.e2e.witness import watched, witnessed
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
 
-@pytest.fixture(scope="module")
-def cluster(stack: Stack) -> Cluster:
-    stack.up()
-    return Cluster.of(stack.outputs())
-
-
 def test_the_client_of_the_readme_verifies(stack: Stack, cluster: Cluster, tmp_path: Path) -> None:
     def client_output(authority: str) -> str:
         (tmp_path / "authority.pem").write_text(authority)

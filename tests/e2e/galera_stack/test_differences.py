@@ -9,12 +9,6 @@ from tests.e2e.stack import Stack
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
 
 
-@pytest.fixture(scope="module")
-def cluster(stack: Stack) -> Cluster:
-    stack.up()
-    return Cluster.of(stack.outputs())
-
-
 def test_a_difference_is_found_and_repaired(stack: Stack, cluster: Cluster) -> None:
     is_found_and_repaired(stack, cluster)
 

@@ -17,13 +17,6 @@ def recorded_otherwise(resource: dict[str, Any]) -> None:
         resource["outputs"]["attachable"] = not resource["outputs"]["attachable"]
 
 
-@pytest.fixture(scope="module")
-def cluster(stack: Stack) -> Cluster:
-    """Return three Synced members, and nothing to be changed."""
-    stack.up()
-    return Cluster.of(stack.outputs())
-
-
 def test_a_network_that_the_plugin_would_replace_ends_the_run_before_a_member_is_touched(
     stack: Stack, cluster: Cluster
 ) -> None:
@@ -60,7 +53,7 @@ def test_a_server_that_would_pass_the_maximum_is_not_ordered(stack: Stack, clust
     stack.set("servers.count", 3)
     assert stack.changes() == {}, "a stack that stays as it is may cost what it costs"
     assert stack.outputs()["servers"] == before
-    del stack.config["cloud"]["maxMonthlyCost"]
+    stack.set("cloud.maxMonthlyCost", None)
 
 
 @pytest.mark.long

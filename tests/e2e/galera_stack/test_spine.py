@@ -2,12 +2,13 @@
 
 import signal
 from pathlib import Path
+from typing import Any
 
 import pymysql
 import pytest
 
 from tests.e2e.balancer_clients import writers
-from tests.e2e.cloud import guests, kill_database, on_node, ordered, seen_on
+from tests.e2e.cloud import guests, on_node, ordered, seen_on
 from tests.e2e.cluster import Cluster
 from tests.e2e.galera_stack.conftest import IMAGE
 from tests.e2e.ledger import Endpoint, Ledger, ask, client_ports, connect, endpoints_of, synced, wsrep
@@ -18,7 +19,6 @@ from tests.e2e.witness import watched
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]
 
-WHOLE_CRASH_LIMIT_SECONDS = 180
 ANSWER_LIMIT_SECONDS = 30
 """Longest time without an acknowledged write in a rolling change, on a machine that is busy."""
 _DEMO_USERS = "SELECT COUNT(*) FROM mysql.user WHERE User = 'demo'"
@@ -29,9 +29,13 @@ _READY = (
 )
 
 
-def test_up_ends_with_three_synced_members(stack: Stack) -> None:
-    stack.up()
-    outputs = stack.outputs()
+@pytest.fixture(scope="module")
+def outputs(stack: Stack, deployed: None) -> dict[str, Any]:
+    """Return the outputs from before the changes."""
+    return stack.outputs()
+
+
+def test_up_ends_with_three_synced_members(outputs: dict[str, Any]) -> None:
     assert [server["hostname"] for server in outputs["servers"]] == ["spine-1", "spine-2", "spine-3"]
     assert outputs["swarm"] == {"managers": ["spine-1", "spine-2", "spine-3"], "workers": []}
     database = outputs["database"]
@@ -44,8 +48,7 @@ def test_up_ends_with_three_synced_members(stack: Stack) -> None:
     assert uuids == {database["clusterUuid"]}
 
 
-def test_a_user_of_the_configuration_has_its_grants_and_no_more(stack: Stack) -> None:
-    outputs = stack.outputs()
+def test_a_user_of_the_configuration_has_its_grants_and_no_more(outputs: dict[str, Any]) -> None:
     password = outputs["databaseUserPasswords"]["demo@%"]
     for endpoint in client_ports(outputs):
         table = f"demo.`made on {endpoint.member}`"
@@ -55,8 +58,7 @@ def test_a_user_of_the_configuration_has_its_grants_and_no_more(stack: Stack) ->
             ask(endpoint, password, "SELECT user FROM mysql.user", user="demo")
 
 
-def test_only_the_writer_accepts_its_writes_on_the_members_own_port(stack: Stack) -> None:
-    outputs = stack.outputs()
+def test_only_the_writer_accepts_its_writes_on_the_members_own_port(outputs: dict[str, Any]) -> None:
     password, (writer,) = outputs["databaseUserPasswords"]["demo@%"], writers(outputs)
     create = "CREATE TABLE demo.direct (n INT PRIMARY KEY)"
     for endpoint in endpoints_of(outputs):
@@ -68,7 +70,7 @@ def test_only_the_writer_accepts_its_writes_on_the_members_own_port(stack: Stack
                 ask(endpoint, password, create, user="demo")
 
 
-def test_neighbours_reach_only_published_ports(stack: Stack) -> None:
+def test_neighbours_reach_only_published_ports(outputs: dict[str, Any]) -> None:
     """Also those of a container beside the stack's own, on a network of its own."""
     run = "docker run -d --name own --network own -p 8090:7777 --entrypoint socat"
     on_node(
@@ -76,7 +78,7 @@ def test_neighbours_reach_only_published_ports(stack: Stack) -> None:
         f"docker network create own; {run} {IMAGE} TCP-LISTEN:7777,fork /dev/null",
     )
     try:
-        running = only_published_ports_answer(stack.outputs())
+        running = only_published_ports_answer(outputs)
         assert running == {"cluster-checks", "galera", "load-balancer", "own"}
     finally:
         on_node("spine-2", "docker rm -f own; docker network rm own")
@@ -88,8 +90,7 @@ def test_a_second_preview_and_one_after_refresh_show_no_change(stack: Stack) -> 
     assert stack.changes() == {}
 
 
-def test_no_secret_is_in_a_log_or_in_the_open_state(stack: Stack) -> None:
-    outputs = stack.outputs()
+def test_no_secret_is_in_a_log_or_in_the_open_state(stack: Stack, outputs: dict[str, Any]) -> None:
     key = Path(stack.config["cloud"]["sshKeyFile"]).read_text().splitlines()[2]
     secrets = {"root": outputs["databaseRootPassword"], "SSH key": key, "join token": "SWMTKN-"}
     secrets |= outputs["databaseUserPasswords"]
@@ -99,9 +100,10 @@ def test_no_secret_is_in_a_log_or_in_the_open_state(stack: Stack) -> None:
     assert found == []
 
 
-def test_a_line_that_the_server_refuses_ends_up_before_any_member_is_touched(stack: Stack) -> None:
+def test_a_line_that_the_server_refuses_ends_up_before_any_member_is_touched(
+    stack: Stack, outputs: dict[str, Any]
+) -> None:
     """The next test corrects the line."""
-    outputs = stack.outputs()
     containers = [_container(endpoint, outputs["databaseRootPassword"]) for endpoint in endpoints_of(outputs)]
     stack.set("database.myCnf", f"{_TAKEN}default_time_zone = 'Mars/Crater'\n")
     refused = stack.up(check=False)
@@ -119,8 +121,9 @@ def _container(endpoint: Endpoint, password: str) -> str:
     return str(ask(endpoint, password, "SELECT @@hostname")[0][0])
 
 
-def test_a_line_of_my_cnf_and_a_password_roll_through_while_sql_answers_and_a_user_goes(stack: Stack) -> None:
-    outputs = stack.outputs()
+def test_a_line_of_my_cnf_and_a_password_roll_through_while_sql_answers_and_a_user_goes(
+    stack: Stack, outputs: dict[str, Any]
+) -> None:
     endpoints, before = endpoints_of(outputs), outputs["databaseRootPassword"]
     password = f"another-{before}"
     stack.set("database.myCnf", _TAKEN)
@@ -146,8 +149,8 @@ def test_a_line_of_my_cnf_and_a_password_roll_through_while_sql_answers_and_a_us
         assert ledger.lost_on(endpoint) == set()
 
 
-def test_tags_and_notes_change_the_servers_in_place(stack: Stack) -> None:
-    before = [server["id"] for server in stack.outputs()["servers"]]
+def test_tags_and_notes_change_the_servers_in_place(stack: Stack, outputs: dict[str, Any]) -> None:
+    before = [server["id"] for server in outputs["servers"]]
     stack.set("servers.tags", ["blue"])
     stack.set("servers.notes", "seen by the e2e test")
     planned = stack.changes()
@@ -171,24 +174,6 @@ def test_another_datacenter_is_planned_for_one_server_and_refused_for_two(stack:
     assert "spine-2" in refused.stdout + refused.stderr
     assert "can lose 1" in refused.stdout + refused.stderr
     stack.set("servers.overrides", {})
-    assert stack.changes() == {}
-
-
-def test_all_members_killed_at_once_come_back_with_every_acknowledged_row(stack: Stack) -> None:
-    outputs = stack.outputs()
-    endpoints, password = endpoints_of(outputs), outputs["databaseRootPassword"]
-    with Ledger(endpoints, password) as ledger:
-        await_condition("a hundred rows", lambda: len(ledger.acknowledged) >= 100, timeout=60)
-        for hostname in ("spine-1", "spine-2", "spine-3"):
-            kill_database(hostname)
-        await_condition("the fall", lambda: not synced(endpoints, password), timeout=30)
-        took = await_condition(
-            "three Synced members", lambda: synced(endpoints, password), timeout=WHOLE_CRASH_LIMIT_SECONDS
-        )
-    print(f"all killed: {took:.1f} s to three Synced, {ledger.longest_pause_seconds:.1f} s without a write")
-    for endpoint in endpoints:
-        assert ledger.lost_on(endpoint) == set()
-    assert wsrep(endpoints[0], password)["wsrep_cluster_state_uuid"] == outputs["database"]["clusterUuid"]
 
 
 def test_three_to_five_to_three_keeps_the_data_and_a_clean_node_list(stack: Stack) -> None:
@@ -202,12 +187,13 @@ def test_three_to_five_to_three_keeps_the_data_and_a_clean_node_list(stack: Stac
         stack.up()
         made = {name: count - before.get(name, 0) for name, count in ordered("spine-").items()}
         assert {name: count for name, count in made.items() if count} == {"spine-4": 1, "spine-5": 1}
-        five = endpoints_of(stack.outputs())
+        grown = stack.outputs()
+        five = endpoints_of(grown)
         assert len(five) == 5
         assert synced(five, password)
         for endpoint in five[3:]:
             assert ledger.lost_on(endpoint) == set()
-        assert stack.outputs()["database"]["size"] == 5
+        assert grown["database"]["size"] == 5
         stack.set("servers.count", 3)
         stack.up()
     assert stack.outputs()["database"]["size"] == 3

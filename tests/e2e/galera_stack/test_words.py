@@ -9,12 +9,6 @@ from tests.e2e.witness import witnessed
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1200)]
 
 
-@pytest.fixture(scope="module")
-def cluster(stack: Stack) -> Cluster:
-    stack.up()
-    return Cluster.of(stack.outputs())
-
-
 def await_parked(cluster: Cluster, member: Member, why: str) -> None:
     await_condition(f"{member.name} says: {why}", lambda: why in cluster.evidence(member), 180, every=1.0)
 
