@@ -173,7 +173,7 @@ MODULES = (
     ),
     Module(
         "galera_service/logs",
-        6,
+        2,
         23,
         f"{_supervisor('slow_log')} settings/logs.py operations/shell/logs.py",
     ),
