@@ -209,7 +209,10 @@ def _reader(plan: BalancerPlan) -> str:
     writer answers `/reader` with 404, and soon with 410, which cuts those that it still has. It gets the
     readers only while no other member serves, and they then pass the writer section's rules too.
     """
-    balance = "source\n    hash-type consistent" if plan.reader_balance == "source" else "leastconn"
+    # With `leastconn`, HAProxy 3.2 can overlook all backup servers, since it shares their lowest connection
+    # count with the active ones (lb_fwlc.c). `random` takes the least loaded of its draws.
+    least_loaded = "random(8)" if plan.wan else "leastconn"
+    balance = "source\n    hash-type consistent" if plan.reader_balance == "source" else least_loaded
     rules, header = client_address.additions(plan.client_address)
     # Not for the images that earlier releases chose, since another configuration restarts running stacks.
     if not rules and (plan.is_single_writer or is_later(plan.image, "haproxy:3.1.99")):

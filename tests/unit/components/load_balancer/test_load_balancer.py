@@ -93,6 +93,14 @@ def test_by_default_a_client_host_reads_from_one_member(
     assert ("balance source" in text(engine, CONFIG, "load-balancer-config")) is stays
 
 
+@pytest.mark.parametrize("wan", [True, False])
+def test_leastconn_never_chooses_among_backup_servers(wan: bool) -> None:
+    """HAProxy 3.2 can then find none of them."""
+    plan = BalancerPlan(members_name="peers", members=3, reader_balance="leastconn", wan=wan)
+    written = configuration(plan)
+    assert ("option allbackups" in written, "balance leastconn" in written) == (wan, not wan)
+
+
 def test_a_server_without_a_member_has_one_too(stacks: Stacks) -> None:
     engine = stacks.deployed({"servers.count": 4, "database.members": 3})
     fourth = engine[SERVICE, "load-balancer-4"]
