@@ -155,7 +155,8 @@ def test_a_job_that_truncates_one_table_leaves_the_others_checksummed(agents: Ag
             is_over = True
     output = agents.succeeds(2, "prove", "-")
     health = agents.do(1, "ask", "health")
-    assert "rows of 2 compared" in output or "or changed by DDL: `r`.`a`)" in health, output + health
+    are_all_compared = re.search(r" (\d+) tables checked, rows of \1 compared", output)
+    assert are_all_compared or "or changed by DDL: `r`.`a`)" in health, output + health
     run(pair, "DELETE FROM r.t WHERE id >= 1000")
 
 
