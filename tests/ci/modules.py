@@ -17,7 +17,7 @@ SHIFTS = 43
 #: The most that one shift may hold, in minutes of one lane, unless it is a single module.
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
-STACK_MINUTES = {"spine": 3, "services": 5, "front": 2, "address": 3, "backups": 6}
+STACK_MINUTES = {"spine": 3, "services": 5, "front": 2, "address": 3, "backups": 6, "single": 2}
 _PARENTS = {
     **dict.fromkeys(
         ("launcher", "sandbox", "services", "settings", "stack_yaml", "workstation"), "galera_swarm/"
@@ -479,7 +479,13 @@ MODULES = (
     Module(
         "plain_pulumi", 10, 23, "components/safeguards.py providers/destroy_guard.py providers/lock/plain"
     ),
-    Module("pulumi_commands", 10, 42, "components/last_outputs.py components/renamed_ settings/deployed.py"),
+    Module(
+        "single/commands",
+        7,
+        42,
+        "components/last_outputs.py components/renamed_ settings/deployed.py",
+        "single",
+    ),
     Module(
         "forced_replacement",
         1,
@@ -489,10 +495,11 @@ MODULES = (
     ),
     Module("hardening", 16, 25, "status/addresses.py status/faults.py client/declared.py operations/repair/"),
     Module(
-        "preview",
-        8,
+        "single/preview",
+        6,
         36,
         "operations/repair/ operations/lifecycle/up.py status/after_up.py status/during_up.py",
+        "single",
     ),
     Module("drill", 14, 24, "operations/drill/ commands/drill.py"),
     # The commands of the README.

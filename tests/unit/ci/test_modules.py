@@ -33,7 +33,7 @@ def test_a_line_agrees_with_its_module(module: Module) -> None:
     assert 0 <= module.shift < SHIFTS
     assert module.stack in {None, *STACK_MINUTES}
     text = (ROOT / module.path).read_text()
-    takes_one = "stack: Stack" in text or "tests.e2e.address.site" in text
+    takes_one = "stack: Stack" in text or "tests.e2e.address.site" in text or "tests.e2e.single" in text
     uses_shared_stack = takes_one and not re.search(
         r"(temporary_stack|full_stack|deployed|deployed_by)\(", text
     )

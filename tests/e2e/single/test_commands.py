@@ -7,21 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.plain_pulumi import (
-    deploy_one_server,
-    file_of,
-    has_user,
-    objects,
-    pulumi,
-    remove,
-    run,
-    sql,
-)
+from tests.e2e.plain_pulumi import file_of, has_user, objects, pulumi, remove, run, sql
 from tests.e2e.readme import blocks
+from tests.e2e.single import STACK
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200), pytest.mark.usefixtures("stack_with_a_row")]
 
-STACK, OTHER = "test-commands", "test-commands-other"
+OTHER = f"{STACK}-other"
+UP = ("tools/cli", "up", "--yes", f"--stack={STACK}")
 UNCHANGED = "up --yes --skip-preview --expect-no-changes"
 #: Commands that succeed one after another, and leave every object as it is.
 WORKING = (
@@ -58,15 +51,14 @@ REFUSED = (
 
 
 @pytest.fixture(scope="module")
-def stack_with_a_row(running_sandbox: None) -> Iterator[None]:
+def stack_with_a_row() -> Iterator[None]:
     try:
-        deploy_one_server(STACK, "commands")
         sql(STACK, "CREATE TABLE demo.kept (id INT PRIMARY KEY) SELECT 7 AS id")
         file_of(OTHER).write_text("config: {}\n")
         pulumi(OTHER, "stack", "init", "--no-select")
         yield
     finally:
-        remove(STACK, OTHER)
+        remove(OTHER)
 
 
 def run_all(commands: str, directory: Path) -> None:
@@ -116,12 +108,11 @@ def test_a_database_that_was_deleted_from_the_state_is_adopted_again(tmp_path: P
 
 
 def test_an_export_undoes_an_edit_that_a_failed_run_has_copied_to_the_servers(tmp_path: Path) -> None:
-    up = ("tools/cli", "up", "--yes", f"--stack={STACK}")
     before = objects(STACK)
     run_all("stack export --file {directory}/old; state delete --yes --target-dependents {member}", tmp_path)
-    assert f"GALERA_SWARM_NEW_STATE={STACK} galera-swarm up" in run(*up, fails=True)
+    assert f"GALERA_SWARM_NEW_STATE={STACK} galera-swarm up" in run(*UP, fails=True)
     pulumi(STACK, "stack", "import", "--file", str(tmp_path / "old"))
-    run(*up, GALERA_SWARM_NEW_STATE=STACK)
+    run(*UP, GALERA_SWARM_NEW_STATE=STACK)
     assert objects(STACK) == before
     assert_data_and_user_are_there()
 
@@ -130,17 +121,16 @@ def test_an_export_undoes_an_edit_that_a_failed_run_has_copied_to_the_servers(tm
 def test_the_error_after_an_edit_of_the_state_names_the_way_back(
     edit: str, cause: str, tmp_path: Path
 ) -> None:
-    up = ("tools/cli", "up", "--yes", f"--stack={STACK}")
-    run(*up)  # stores the state's copy
+    """The `up` that ends the previous test has stored the state's copy."""
     before = dict(objects(STACK)).keys()
     run_all(edit, tmp_path)
-    error = run(*up, fails=True)
+    error = run(*UP, fails=True)
     assert cause in error
     advice = re.search(r"(pulumi state|galera-swarm (docker|recover-state)) [^`\n]*", error)
     assert advice, error
     program, *words = shlex.split(advice[0])
     start = ("tools/run", "pulumi") if program == "pulumi" else ("tools/cli",)
     run(*start, *words, *([] if "docker" in words else ["--yes"]), STACK=STACK)
-    run(*up)
+    run(*UP)
     assert dict(objects(STACK)).keys() == before
     assert_data_and_user_are_there()

@@ -1,11 +1,14 @@
 """`up` does to containers and accounts what `preview` has named, and its exit status tells what is left."""
 
 import re
+import shutil
 from collections.abc import Iterator
 
 import pytest
 
+from galera_swarm.settings import stack_file
 from providers.galera.accounts import password_hash
+from tests.e2e.single import STACK
 from tests.e2e.stack import await_condition
 from tests.faults.soak.site import Site
 
@@ -21,14 +24,13 @@ def users(**limits: int) -> list[dict[str, object]]:
 
 
 @pytest.fixture(scope="module")
-def site(running_sandbox: None) -> Iterator[Site]:
-    made = Site("test-preview")
-    made.settings = {"servers.count": 1, "database.users": users()}
-    try:
-        made.deploy()
-        yield made
-    finally:
-        made.remove()
+def site() -> Iterator[Site]:
+    made = Site(STACK)
+    made.stack.config = dict(stack_file.read(made.stack.config_file))
+    made.stack.set("database.users", users())
+    made.repeat_up(times=1)
+    yield made
+    shutil.rmtree(made.directory)
 
 
 def run(site: Site, *words: str, status: int = 0) -> str:
@@ -130,4 +132,7 @@ def test_up_names_a_repository_that_another_cluster_has_taken_over(site: Site) -
 
 def test_refresh_names_what_it_could_not_read(site: Site) -> None:
     sql(site, "ALTER USER root@'%' ACCOUNT LOCK")
-    assert "demo@% could not be read" in run(site, "refresh", status=5)
+    try:
+        assert "demo@% could not be read" in run(site, "refresh", status=5)
+    finally:
+        sql(site, "ALTER USER root@'%' ACCOUNT UNLOCK")
