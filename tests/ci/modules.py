@@ -493,7 +493,13 @@ MODULES = (
         "providers/forced_replacement.py providers/stateless.py"
         " providers/refreshes.py providers/engine_request.py",
     ),
-    Module("hardening", 16, 25, "status/addresses.py status/faults.py client/declared.py operations/repair/"),
+    Module(
+        "address/administration",
+        9,
+        25,
+        "status/addresses.py status/faults.py client/declared.py operations/repair/",
+        "address",
+    ),
     Module(
         "single/preview",
         6,
@@ -501,7 +507,7 @@ MODULES = (
         "operations/repair/ operations/lifecycle/up.py status/after_up.py status/during_up.py",
         "single",
     ),
-    Module("drill", 14, 24, "operations/drill/ commands/drill.py"),
+    Module("address/drill", 10, 24, "operations/drill/ commands/drill.py", "address"),
     # The commands of the README.
     Module(
         "config", 1, 16, "commands/configuration.py operations/stack_file/ operations/deploy/stack_config.py"

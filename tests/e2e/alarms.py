@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from components.monitoring.config import PAGE_USER
+from components.monitoring.config import ALERTS, PAGE_USER
 from tests import https
-from tests.e2e.cloud import ROOT
+from tests.e2e.cloud import ROOT, on_node
 
 RULES = ROOT / "galera_swarm" / "services" / "monitoring" / "alerts.yml"
 _MEMBERS, _STACK = "galera_service/test_monitoring.py", "services/test_alerts.py"
@@ -36,7 +36,11 @@ FIRED = {
         _MEMBERS,
         "test_monitoring_monitors_itself",
     ),
-    "AddressDown": ("IP forwarding switched off", "test_hardening.py", "test_servers_that_forward_nothing"),
+    "AddressDown": (
+        "IP forwarding switched off",
+        "address/test_administration.py",
+        "test_servers_that_forward_nothing",
+    ),
     "NoPrimary": ("two of three members killed", _MEMBERS, "test_members_are_lost_and_come_back"),
     "ClusterTooSmall": ("a member killed", _MEMBERS, "test_members_are_lost_and_come_back"),
     "TwoClusters": ("a member bootstrapped by itself", _MEMBERS, "test_two_histories"),
@@ -121,6 +125,18 @@ def hasty_rules() -> str:
     """
     rules = RULES.read_text().replace("memory_short_age_seconds < 900", "memory_short_age_seconds < 90")
     return re.sub(r"for: (\d+)[mh]\n", r"for: \1s\n", rules)
+
+
+def hasten(manager: str) -> None:
+    """Restart a stack's monitoring with `hasty_rules`, in the Docker config `hasty`."""
+    rules = base64.b64encode(hasty_rules().encode()).decode()
+    shipped = "docker service inspect monitoring --format '{{range .Spec.TaskTemplate.ContainerSpec.Configs}}"
+    shipped += f'{{{{if eq .File.Name "{ALERTS}"}}}}{{{{.ConfigName}}}}{{{{end}}}}{{{{end}}}}\''
+    on_node(
+        manager,
+        f"echo {rules} | base64 -d | docker config create hasty - && docker service update --quiet"
+        f" --config-rm $({shipped}) --config-add source=hasty,target={ALERTS} monitoring",
+    )
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -1,5 +1,6 @@
 """The stack with a virtual IP, as its tests and measurements use it."""
 
+import json
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -19,7 +20,7 @@ ADDRESS = "10.141.0.250"
 WRITER, READER = Endpoint("virtual IP", ADDRESS, 6446), Endpoint("virtual IP", ADDRESS, 6447)
 
 
-@dataclass(frozen=True)
+@dataclass
 class Site:
     """The deployed stack."""
 
@@ -31,11 +32,23 @@ class Site:
         """Return a `galera-swarm` command line."""
         return [str(ROOT / "tools" / "cli"), *words, "--stack", self.stack.name]
 
-    def run(self, *words: str, status: int = 0) -> str:
-        """Return what a command prints; with its errors unless it is to succeed."""
-        done = subprocess.run(self.command(*words), capture_output=True, text=True, timeout=1500, check=False)
-        assert done.returncode == status, f"{done.stdout}\n{done.stderr}"
+    def run(self, *words: str, status: int | None = 0, stdin: str = "") -> str:
+        """Return what a command prints; with its errors if it is to fail. Status None accepts any."""
+        done = subprocess.run(
+            self.command(*words), input=stdin, capture_output=True, text=True, timeout=1500, check=False
+        )
+        assert status in (None, done.returncode), f"{done.stdout}\n{done.stderr}"
         return done.stdout + (done.stderr if status else "")
+
+    def await_healthy(self) -> None:
+        """Wait until `status` succeeds. After a crash of all members, a new backup may have to follow."""
+
+        def is_healthy() -> bool:
+            found = json.loads(self.run("status", "--json", status=None))
+            print(found["problems"], found["errors"], found["consistency"])
+            return bool(found["healthy"])
+
+        await_condition("a healthy status", is_healthy, timeout=300, every=3)
 
     def holders(self) -> list[Member]:
         """Return the members whose servers have the address."""

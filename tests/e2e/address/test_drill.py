@@ -1,6 +1,6 @@
 """`galera-swarm drill` on a stack with backups, load balancers, a virtual IP and monitoring.
 
-The tests share the stack and run in order. They check on the servers what the drill reports.
+The tests run in order. They check on the servers what the drill reports.
 """
 
 import json
@@ -8,7 +8,6 @@ import os
 import re
 import signal
 import subprocess
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, cast
 
@@ -19,35 +18,21 @@ from galera_swarm.cli.operations.drill.access import Access
 from galera_swarm.cli.operations.drill.plan import Step
 from galera_swarm.cli.operations.drill.run import PREFIX, Result, drill
 from galera_swarm.cli.status.readiness import Watch
-from tests.e2e.address.site import Site, deployed
+from tests.e2e.address.site import ADDRESS, Site
 from tests.e2e.balancer_clients import writers
-from tests.e2e.cloud import bring_images
 from tests.e2e.figures import Figures
-from tests.e2e.full_stack import images_of
 from tests.e2e.ledger import connect
-from tests.e2e.stack import EngineRun, await_condition, dev_config
+from tests.e2e.stack import EngineRun, await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
-#: Not that of tests/e2e/address, which may run at the same time.
-ADDRESS = "10.141.0.253"
-SECTIONS: dict[str, Any] = {
-    "loadBalancer": {"enabled": True, "virtualIp": ADDRESS},
-    "backup": {"enabled": True},
-    "monitoring": {"enabled": True},
-}
 #: A database of the user's whose name looks like one of the drill's.
 DECOY = f"{PREFIX}0123456789ab"
 
 
-@pytest.fixture(scope="module")
-def site(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    bring_images(*images_of(dev_config() | SECTIONS))
-    keys = tmp_path_factory.mktemp("drill")
-    with deployed("drill", keys, **SECTIONS) as made:
-        made.run("sql", "-e", f"CREATE DATABASE {DECOY}; CREATE TABLE {DECOY}.entries (n INT PRIMARY KEY)")
-        await_condition("a backup", lambda: json.loads(made.run("backups", "--json"))["backups"], 600, 5)
-        yield made
+@pytest.fixture(scope="module", autouse=True)
+def decoy(site: Site) -> None:
+    site.run("sql", "-e", f"CREATE DATABASE {DECOY}; CREATE TABLE {DECOY}.entries (n INT PRIMARY KEY)")
 
 
 def databases(site: Site) -> set[str]:
@@ -69,15 +54,6 @@ def silences(site: Site) -> dict[str, str]:
         for silence in active
         if silence["comment"].endswith("drill")
     }
-
-
-def await_healthy(site: Site) -> None:
-    """Wait until the stack is healthy. After a crash of all members, a new backup may follow the recovery."""
-
-    def is_healthy() -> bool:
-        return subprocess.run(site.command("status"), capture_output=True, check=False).returncode == 0
-
-    await_condition("a healthy status", is_healthy, timeout=400, every=3)
 
 
 def only(site: Site, step: str, **changes: Any) -> Result:
@@ -120,7 +96,7 @@ def test_sigterm_during_an_outage_leaves_no_database_and_no_silence(site: Site) 
     assert run.process.returncode == 130, "\n".join(run.lines)
     cluster.await_recovered()
     assert (databases(site), silences(site)) == (set(), {})
-    await_healthy(site)
+    site.await_healthy()
 
 
 def test_a_whole_drill(site: Site) -> None:
@@ -148,7 +124,7 @@ def test_a_whole_drill(site: Site) -> None:
     assert f"rebooted {rebooted.hostname}" in rows["reboot"][6]
     assert databases(site) == set()
     assert cluster.ask(rebooted, f"SELECT * FROM {DECOY}.entries") == []
-    await_healthy(site)
+    site.await_healthy()
 
 
 def test_ctrl_c_during_the_restore_stops_the_agents_job(site: Site) -> None:
