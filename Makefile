@@ -216,7 +216,7 @@ test-galera: setup ## changes, failures and interrupted runs of database stacks
 	@$(call pytest-lines,galera,tests/e2e/galera_stack tests/e2e/test_team.py tests/e2e/test_recover_state.py)
 
 test-services: setup ## stacks with etcd, Consul, Aerospike, backups and monitoring
-	@$(call pytest-lines,services,tests/e2e/services tests/e2e/backups)
+	@$(call pytest-lines,services,tests/e2e/services tests/e2e/backups tests/e2e/monitored)
 
 test-recovery: setup ## members as plain containers, killed and wiped in every order
 	@$(call pytest-lines,recovery,tests/e2e/galera_service/test_recovery.py)

@@ -17,7 +17,15 @@ SHIFTS = 43
 #: The most that one shift may hold, in minutes of one lane, unless it is a single module.
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
-STACK_MINUTES = {"spine": 3, "services": 5, "front": 2, "address": 3, "backups": 6, "single": 2}
+STACK_MINUTES = {
+    "spine": 3,
+    "services": 5,
+    "front": 2,
+    "address": 3,
+    "backups": 6,
+    "single": 2,
+    "monitored": 5,
+}
 _PARENTS = {
     **dict.fromkeys(
         ("launcher", "sandbox", "services", "settings", "stack_yaml", "workstation"), "galera_swarm/"
@@ -443,7 +451,7 @@ MODULES = (
     ),
     # Stacks with further services.
     Module("services/aerospike", 12, 32, "components/aerospike/ providers/aerospike/ services/aerospike/"),
-    Module("services/alerts", 14, 11, _MONITORING),
+    Module("monitored/fired_alerts", 10, 11, _MONITORING, "monitored"),
     Module("services/consul", 5, 7, _CONSUL, "services"),
     Module(
         "services/dev_full",
@@ -459,7 +467,7 @@ MODULES = (
     Module("services/standby", 18, 21, _STANDBY),
     Module("services/three_to_five_to_three", 9, 8, f"{_ETCD} {_CONSUL}", "services"),
     Module("services/access", 6, 33, "settings/ports.py settings/model/wordpress.py tests/manual_ports.py"),
-    Module("services/tls_for_all", 12, 3, "components/galera/tls.py settings/default_tls.py"),
+    Module("monitored/client_tls", 7, 3, "components/galera/tls.py settings/default_tls.py", "monitored"),
     # Clients that must not notice a change.
     Module("front/equal_members", 5, 14, f"{_BALANCER} {_HOMOGENEOUS}", alone=True),
     Module("front/load_balancer", 3, 15, _BALANCER, "front", alone=True),

@@ -14,7 +14,7 @@ from tests import https
 from tests.e2e.cloud import ROOT, on_node
 
 RULES = ROOT / "galera_swarm" / "services" / "monitoring" / "alerts.yml"
-_MEMBERS, _STACK = "galera_service/test_monitoring.py", "services/test_alerts.py"
+_MEMBERS, _STACK = "galera_service/test_monitoring.py", "monitored/test_fired_alerts.py"
 _CHECKS = "galera_service/test_checks.py"
 _REPLICA = "galera_service/test_replication_mysql.py"
 _AEROSPIKE = ("galera_service/test_aerospike_alerts.py", "test_a_full_namespace_and_a_lost_node_fire_alerts")

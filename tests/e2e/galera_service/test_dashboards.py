@@ -71,7 +71,7 @@ def test_a_write_counts_once_and_only_at_its_member(watching: Watching) -> None:
 
 
 def test_the_dashboards_have_something_to_show(watching: Watching) -> None:
-    """A stack with engines, Consul and a site answers the rest: services/test_alerts.py."""
+    """A stack with engines, Consul and a site answers the rest: monitored/test_fired_alerts.py."""
     chosen = {"member": "galera-1", "server": "db-1"}
 
     def lacking() -> set[str]:

@@ -1,7 +1,7 @@
 """Alerts about real members: each fires and resolves with its cause.
 
 Expressions and scrape intervals are as shipped; the rules' `for` durations are in seconds. Alerts whose
-causes take whole servers are in services/test_alerts.py.
+causes take whole servers are in monitored/test_fired_alerts.py.
 """
 
 import json

@@ -1,6 +1,7 @@
 """A whole stack whose database refuses clients without TLS: everything that belongs to it keeps working.
 
-The tests of this module share one stack and run in order.
+The tests run in order, and the last one allows plain text again. services/test_access.py has a stack that
+requires TLS from its first `up`.
 """
 
 import subprocess
@@ -19,36 +20,14 @@ import pytest
 from tests.e2e.cloud import boot_servers, kill_servers, node_container
 from tests.e2e.cluster import Cluster, Member
 from tests.e2e.figures import Figures
-from tests.e2e.full_stack import full_stack, is_whole, status
+from tests.e2e.full_stack import is_whole, status
 from tests.e2e.stack import ROOT, Stack, await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
-KEYS = {
-    "servers": {"count": 3, "hostnamePrefix": "demands"},
-    "network": {"subnet": "172.16.106.0/24"},
-    "database": {"tls": {"clients": "required"}},
-    "etcd": {"enabled": False},
-    "consul": {"enabled": False},
-    "aerospike": {"enabled": False},
-    "backup": {"enabled": True, "to": {"server": "demands-2"}},
-    "monitoring": {"enabled": True, "server": "demands-1"},
-}
 #: The longest time without a page on a busy machine, while replicas restart one after another. A site that
 #: the members refuse would be down until the next change.
 AWAY_SECONDS = 60.0
-
-
-@pytest.fixture(scope="module")
-def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    with full_stack("demands", tmp_path_factory.mktemp("demands"), keys=KEYS) as made:
-        made.up(timeout=1800)
-        yield made
-
-
-@pytest.fixture(scope="module")
-def outputs(stack: Stack) -> dict[str, Any]:
-    return stack.outputs()
 
 
 @pytest.fixture(scope="module")
@@ -155,10 +134,20 @@ def switched_off(member: Member) -> Iterator[None]:
         boot_servers(node_container(member.hostname))
 
 
+def change_clients(stack: Stack, outputs: dict[str, Any], cluster: Cluster, wanted: str) -> None:
+    """Deploy that value of `database.tls.clients`, under a visitor of the site."""
+    stack.set("database.tls.clients", wanted)
+    with visited(pages(outputs)) as visit:
+        stack.up()
+        await_served(cluster, wanted)
+    assert visit.longest_away_seconds < AWAY_SECONDS
+
+
 def test_everything_works_where_clients_need_tls(
     stack: Stack, outputs: dict[str, Any], cluster: Cluster
 ) -> None:
-    await_served(cluster, "required")
+    await_served(cluster, "optional")
+    change_clients(stack, outputs, cluster, "required")
     stack.run("refresh", "--yes", "--skip-preview")
     all_is_well(stack, outputs)
     agent = "docker exec $(docker ps -q --filter name=backup-1)"
@@ -166,28 +155,15 @@ def test_everything_works_where_clients_need_tls(
     assert sorted(reached.split()) == [member.name for member in cluster.members]
 
 
-def test_clear_text_is_served_again_and_refused_again(
-    stack: Stack, outputs: dict[str, Any], cluster: Cluster
-) -> None:
-    for wanted in ("optional", "required"):
-        stack.set("database.tls.clients", wanted)
-        with visited(pages(outputs)) as visit:
-            stack.up()
-            await_served(cluster, wanted)
-        assert visit.longest_away_seconds < AWAY_SECONDS
-        if wanted == "optional":
-            all_is_well(stack, outputs)
-
-
 def test_with_a_server_down_it_stays_as_it_was(
     stack: Stack, outputs: dict[str, Any], cluster: Cluster
 ) -> None:
     """Its member would return with its old setting, and refuse a site that has changed meanwhile."""
-    *others, away = cluster.members
+    first, away, last = cluster.members
     with switched_off(away):
         left = pages(outputs, away.hostname)
         await_condition("the site", lambda: all(answers(page) for page in left), timeout=180)
-        staying = replace(cluster, members=others)
+        staying = replace(cluster, members=[first, last])
         before = staying.containers()
         stack.set("database.tls.members", "optional")
         done = stack.up(check=False)
@@ -202,11 +178,11 @@ def test_with_a_server_down_it_stays_as_it_was(
         assert "revert database.tls.clients" in done.stdout + done.stderr
         assert visit.longest_away_seconds < AWAY_SECONDS
     cluster.await_recovered(300)
-    with visited(pages(outputs)) as visit:
-        stack.up()
-    assert visit.longest_away_seconds < AWAY_SECONDS
-    await_served(cluster, "optional")
-    assert stack.changes() == {}
+
+
+def test_clear_text_is_served_again(stack: Stack, outputs: dict[str, Any], cluster: Cluster) -> None:
+    change_clients(stack, outputs, cluster, "optional")
+    all_is_well(stack, outputs)
 
 
 def answers(page: str) -> bool:

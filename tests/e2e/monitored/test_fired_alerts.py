@@ -1,7 +1,8 @@
 """Alerts whose causes take whole servers, or services that only a stack has, firing and resolving.
 
 Expressions and scrape intervals are as shipped; the rules' `for` durations are in seconds. All others are in
-galera_service/test_monitoring.py. The tests share one stack and run in order.
+galera_service/test_monitoring.py. The tests run in order. They replace the stack's rules and leave
+`KeepsRestarting` firing, so this module is the last to use the stack.
 """
 
 import base64
@@ -17,33 +18,12 @@ from tests.e2e.alarms import Alarms, Diary, hasty_rules
 from tests.e2e.cloud import boot_servers, kill_servers, node_container, on_node
 from tests.e2e.cluster import Cluster
 from tests.e2e.figures import Figures
-from tests.e2e.full_stack import full_stack
 from tests.e2e.stack import Stack, await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
 #: Prometheus is on the last one.
 FIRST, SECOND, LAST = "fired-1", "fired-2", "fired-3"
-KEYS = {
-    "servers": {"count": 3, "hostnamePrefix": "fired"},
-    "network": {"subnet": "172.16.104.0/24"},
-    "aerospike": {"enabled": False},
-    # Nothing is due but what the test makes so.
-    "backup": {"enabled": True, "schedule": "0 0 1 1 *", "verify": "0 0 1 1 *", "to": {"server": FIRST}},
-    "monitoring": {"enabled": True},
-}
-
-
-@pytest.fixture(scope="module")
-def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    with full_stack("fired", tmp_path_factory.mktemp("fired"), keys=KEYS) as made:
-        made.up(timeout=1800)
-        yield made
-
-
-@pytest.fixture(scope="module")
-def outputs(stack: Stack) -> dict[str, Any]:
-    return stack.outputs()
 
 
 @pytest.fixture(scope="module")

@@ -1,0 +1,1 @@
+"""A stack with monitoring and the services that it watches."""
