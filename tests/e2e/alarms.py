@@ -30,7 +30,7 @@ _SERVER_CHECKS = (
 #: For each alert, what makes it fire against real programs, and in which test.
 FIRED = {
     "MemberDown": ("a member killed", _MEMBERS, "test_members_are_lost_and_come_back"),
-    "TransferKeepsFailing": ("three failed transfers are noted", _MEMBERS, "test_transfers_keep_failing"),
+    "TransferKeepsFailing": ("three failed transfers are noted", _MEMBERS, "test_what_the_members_report"),
     "MembersUnseen": (
         "the program that asks the members paused",
         _MEMBERS,
@@ -52,7 +52,7 @@ FIRED = {
     "MemberVotedOut": (
         "a write to a table that one member has alone",
         _MEMBERS,
-        "test_a_member_is_voted_out",
+        "test_what_the_members_report",
     ),
     "WritesBlocked": (
         "a session keeps a table locked",
@@ -60,7 +60,7 @@ FIRED = {
         "test_a_write_behind_a_lock_is_named_without_its_values",
     ),
     "LimitUsedUp": ("an account uses up a limit", _CHECKS, "test_a_used_up_limit_is_named_with_its_account"),
-    "SessionsEndedForMemory": ("a job needs too much memory", _MEMBERS, "test_a_job_needs_too_much_memory"),
+    "SessionsEndedForMemory": ("a job needs too much memory", _MEMBERS, "test_what_the_members_report"),
     "ClusterUnchecked": ("cluster-checks stopped", _CHECKS, "test_a_stopped_agent_is_no_good_news"),
     "ConnectionsRunningOut": (
         "clients hold every connection",

@@ -42,14 +42,6 @@ def alerts_in_status(watching: Watching) -> set[tuple[str, str]]:
     return {(alert.name, alert.of) for alert in alerts.read_alerts(answer)}
 
 
-def test_status_learns_which_alerts_fire(watching: Watching) -> None:
-    watching.certificate_ends(days=20)
-    eventually("an alert", lambda: alerts_in_status(watching) == {("CertificateEnds", "tried")}, 120)
-    assert "CertificateEnds of tried" in watching.figures.page()
-    watching.certificate_ends(days=300)
-    eventually("no alert", lambda: alerts_in_status(watching) == set(), 120)
-
-
 @contextmanager
 def paused(watching: Watching, *roles: str) -> Iterator[None]:
     """Pause these programs during the block, so that they accept connections but never answer."""
@@ -71,14 +63,19 @@ def test_monitoring_monitors_itself(watching: Watching, diary: Diary) -> None:
     assert diary.strangers == set()
 
 
-def test_status_reports_what_alertmanager_cannot(watching: Watching, diary: Diary) -> None:
+def test_status_learns_which_alerts_fire_without_alertmanager(watching: Watching, diary: Diary) -> None:
     diary.caused("Alertmanager paused", "AlertsUnsent")
+    diary.caused("a certificate that ends in 20 days", "CertificateEnds")
+    fire = {("AlertsUnsent", "alertmanager"), ("CertificateEnds", "tried")}
     with paused(watching, "alerts"):
-        eventually("an alert", lambda: alerts_in_status(watching) == {("AlertsUnsent", "alertmanager")}, 120)
+        watching.certificate_ends(days=20)
+        eventually("two alerts", lambda: alerts_in_status(watching) == fire, 120)
+        assert "CertificateEnds of tried" in watching.figures.page()
+    watching.certificate_ends(days=300)
     eventually("no alert", lambda: alerts_in_status(watching) == set(), 120)
     # Only now: once resumed, Alertmanager first processes what it received while it was paused.
-    diary.healed("AlertsUnsent")
-    diary.await_gone("AlertsUnsent", seconds=300)
+    diary.healed("AlertsUnsent", "CertificateEnds")
+    diary.await_gone("AlertsUnsent", "CertificateEnds", seconds=300)
     assert diary.strangers == set()
 
 
@@ -156,54 +153,45 @@ def a_locked_table(members: Members) -> Iterator[None]:
         client.result()
 
 
-def test_transfers_keep_failing(watching: Watching, diary: Diary) -> None:
-    diary.caused("three failed transfers are noted", "TransferKeepsFailing")
-    watching.members.inside(2, f"echo 3 0 >{NOTES}/sst-failures")
-    diary.await_came("TransferKeepsFailing")
-    watching.members.inside(2, f"rm {NOTES}/sst-failures")
-    diary.healed("TransferKeepsFailing")
-    diary.await_gone("TransferKeepsFailing")
+def await_mail(watching: Watching, *texts: str) -> None:
+    """Wait for one whose subject has all these texts."""
+
+    def has_come() -> bool:
+        subjects = [str(letter.get("subject")) for letter in watching.letters()]
+        return any(all(text in subject for text in texts) for subject in subjects)
+
+    eventually(f"a mail about {texts}", has_come, 90)
 
 
-def test_a_job_needs_too_much_memory(watching: Watching, diary: Diary) -> None:
+def test_what_the_members_report(watching: Watching, diary: Diary) -> None:
+    """Each member has a cause of its own, so that the waits overlap."""
     members = watching.members
     diary.caused("a job needs too much memory", "SessionsEndedForMemory")
     hungry_jobs.create_account(members)
     hungry_jobs.limit_memory(members, 1, 1000)
     hungry_jobs.await_guard(members, 1)
     assert hungry_jobs.run(hungry_jobs.JOBS["user variables"], members.address(1))
-    diary.await_came("SessionsEndedForMemory")
-    named = f"ended sessions of the account {hungry_jobs.ACCOUNT}"
-    eventually(
-        "the account is named",
-        lambda: any(named in str(letter.get("subject")) for letter in watching.letters()),
-    )
-    diary.healed("SessionsEndedForMemory")
-    diary.await_gone("SessionsEndedForMemory")
 
+    diary.caused("three failed transfers are noted", "TransferKeepsFailing")
+    members.inside(3, f"echo 3 0 >{NOTES}/sst-failures")
 
-def test_a_member_is_voted_out(watching: Watching, diary: Diary) -> None:
-    members = watching.members
     members.sql(1, "CREATE DATABASE odd")
     members.sql(2, 'SET STATEMENT wsrep_on = OFF FOR CREATE TABLE odd.`a"b\\ü` (id INT PRIMARY KEY)')
     rejoins = ("MemberDown", "ClusterTooSmall", "DonorForLong")
     diary.caused("a write to a table that one member has alone", "MemberVotedOut", *rejoins)
     members.sql(2, 'INSERT INTO odd.`a"b\\ü` VALUES (1)')
-    diary.await_came("MemberVotedOut")
+
+    reported = ("SessionsEndedForMemory", "TransferKeepsFailing", "MemberVotedOut")
+    diary.await_came(*reported)
     members.synced(1, 2, 3)
-
-    def is_named() -> bool:
-        subjects = [str(letter.get("subject")) for letter in watching.letters()]
-        return any(
-            "galera-2 was voted out" in subject and "INSERT INTO odd." in subject for subject in subjects
-        )
-
-    eventually("a mail with the statement", is_named, 90)
+    await_mail(watching, f"ended sessions of the account {hungry_jobs.ACCOUNT}")
+    await_mail(watching, "galera-2 was voted out", "INSERT INTO odd.")
+    members.inside(3, f"rm {NOTES}/sst-failures")
     members.ask(
         2, "acknowledge", times=[each.time for each in members.findings(2).incidents], deletes_data=True
     )
-    diary.healed("MemberVotedOut")
-    diary.await_gone("MemberVotedOut")
+    diary.healed(*reported)
+    diary.await_gone(*reported)
     diary.healed(*rejoins)
     diary.await_gone(*rejoins)
     assert diary.strangers == set()
