@@ -269,13 +269,16 @@ class Members:
         return address_of(self.name(n), self.prefix)
 
     @contextlib.contextmanager
-    def connection(self, n: int, seconds: int = 3) -> Iterator[pymysql.Connection[pymysql.cursors.Cursor]]:
+    def connection(
+        self, n: int, seconds: int = 3, port: int = 3306
+    ) -> Iterator[pymysql.Connection[pymysql.cursors.Cursor]]:
         """Yield a connection as root, which reads what this member has now, even if it applies nothing.
 
         `seconds` is the timeout for each answer.
         """
         made = Connection(
             host=self.address(n),
+            port=port,
             user="root",
             password=self.password.encode(),
             autocommit=True,

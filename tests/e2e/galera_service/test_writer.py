@@ -10,7 +10,7 @@ import pytest
 from pymysql.converters import escape_string
 
 from galera_swarm.cli.operations.drill.ledger import is_alive
-from galera_swarm.services.agent_common.login import AGENT_USER
+from galera_swarm.services.agent_common.login import AGENT_USER, EXTRA_PORT
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import ASK_STATE, Members, cut_off, docker, eventually
@@ -218,13 +218,13 @@ def test_a_member_full_of_clients_refuses_the_next_and_keeps_those_it_has(balanc
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
     endpoint = balancers.endpoints[0]
-    # A user without access to the connection that a full member reserves for its administrator.
+    # A user without access to the one further connection that MariaDB allows an administrator.
     members.sql(number, "CREATE USER IF NOT EXISTS visitor@'%' IDENTIFIED BY 'a-word'")
     with contextlib.ExitStack() as held:
         kept = held.enter_context(contextlib.closing(connect(endpoint, "a-word", user="visitor")))
         with pytest.raises(pymysql.err.OperationalError, match="Too many connections"):
             fill(held, endpoint)
-        root = held.enter_context(members.connection(number, 60))
+        root = held.enter_context(members.connection(number, 60, EXTRA_PORT))
         # By then the member's own poller has had to reconnect.
         before = polling_session(root)
         eventually("another look", lambda: polling_session(root) > before)
