@@ -216,8 +216,7 @@ def kill_database(hostname: str) -> None:
 
 
 def _halted_marker(container: str) -> Path:
-    guest_id = docker("inspect", "-f", f'{{{{index .Config.Labels "{GUEST_LABEL}"}}}}', container)
-    return checkout_layout().halted / guest_id.strip()
+    return checkout_layout().halted / str(inspect_container(container)["Config"]["Labels"][GUEST_LABEL])
 
 
 def kill_servers(*containers: str) -> None:

@@ -78,7 +78,7 @@ def eventually(what: str, ask: Callable[[], bool], seconds: float = LIMIT_SECOND
 @contextlib.contextmanager
 def cut_off(container: str, match: str = "", target: str = "DROP") -> Iterator[None]:
     """Silently drops the packets of a container: all, or those that the iptables options match."""
-    process = docker("inspect", "--format", "{{.State.Pid}}", container)
+    process = inspect_container(container)["State"]["Pid"]
 
     def drop(action: str) -> None:
         for chain in ("INPUT", "OUTPUT"):
@@ -237,8 +237,8 @@ class Members:
         start = time.monotonic()
         docker("stop", "--time", "100", self.name(n))
         took = time.monotonic() - start
-        code = docker("inspect", "--format", "{{.State.ExitCode}}", self.name(n))
-        assert code != "137", f"galera-{n} did not end within 100 s and was killed"
+        code = inspect_container(self.name(n))["State"]["ExitCode"]
+        assert code != 137, f"galera-{n} did not end within 100 s and was killed"
         return took
 
     def wipe(self, n: int) -> None:
