@@ -30,7 +30,7 @@ QUESTION = (
     *("timeout", f"{PATIENCE_SECONDS:.0f}"),
     *("promtool", "query", "instant", "--http.config.file=/dev/stdin", "--format=json"),
 )
-_INSIDE = f"""
+INSIDE = f"""
 if {HAS_TLS}; then scheme=https login={shlex.quote(json.dumps(LOGIN))}
 else scheme=http login={shlex.quote(json.dumps(_PLAIN_LOGIN))}; fi
 printf %s "$login" | {shlex.join(QUESTION)} "$scheme://127.0.0.1:9090" {shlex.quote(QUERY)}
@@ -38,7 +38,7 @@ printf %s "$login" | {shlex.join(QUESTION)} "$scheme://127.0.0.1:9090" {shlex.qu
 #: The script that runs the query on the server.
 ASK = f"""
 {require_container("monitoring")}
-timeout {1.5 * PATIENCE_SECONDS:.0f} docker exec "$c" sh -c {shlex.quote(_INSIDE)}
+timeout {1.5 * PATIENCE_SECONDS:.0f} docker exec "$c" sh -c {shlex.quote(INSIDE)}
 """
 #: 124 and 143 are the exit statuses of GNU's `timeout` and of BusyBox's, which the upstream image has.
 _FAULTS = {NOT_RUNNING: "not running", 124: "no answer", 143: "no answer"}

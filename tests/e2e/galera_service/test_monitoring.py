@@ -38,7 +38,7 @@ def diary(watching: Watching) -> Iterator[Diary]:
 def alerts_in_status(watching: Watching) -> set[tuple[str, str]]:
     """Return the firing alerts and their instances, as `status` gets them."""
     prometheus = f"{watching.members.prefix}-prometheus"
-    answer = docker("exec", "--interactive", prometheus, *alerts.QUESTION, stdin=alerts.LOGIN)
+    answer = docker("exec", prometheus, "sh", "-c", alerts.INSIDE)
     return {(alert.name, alert.of) for alert in alerts.read_alerts(answer)}
 
 
