@@ -311,7 +311,12 @@ MODULES = (
     ),
     Module("galera_service/replication_members", 2, 40, _PRIMARY),
     Module("galera_service/replication_copy", 4, 21, _COPY),
-    Module("galera_service/rules", 5, 32, f"{_ALERTS} tests/e2e/galera_service/alert_cases.py"),
+    Module(
+        "galera_service/rules",
+        5,
+        32,
+        f"{_ALERTS} tests/e2e/galera_service/alert_cases.py tests/e2e/galera_service/promtool.py",
+    ),
     Module("galera_service/server_rules", 1, 34, f"{_ALERTS} client/server_ components/host/shell/priority"),
     Module(
         "galera_service/schema_change",

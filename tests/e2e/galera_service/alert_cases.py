@@ -1,12 +1,4 @@
-"""Metric series with the alerts that they must fire, and a function that checks them with promtool."""
-
-import json
-from pathlib import Path
-
-from galera_swarm.settings.model.monitoring import Monitoring
-from tests.e2e.alarms import RULES
-from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.members import docker
+"""Metric series with the alerts that they must fire."""
 
 _MEMBERS = {f"{{instance='galera-{n}',server='db-{n}',job='member'}}": n for n in (1, 2, 3)}
 _SERVERS = {f"{{server='db-{n}',job='server',manager='yes'}}": n for n in (1, 2, 3)}
@@ -354,36 +346,3 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {"CertificateEnds"},
     ),
 }
-
-
-def judge(cases: dict[str, tuple[dict[str, str], set[str]]], at: str, tmp_path: Path) -> None:
-    """Fails unless each case's series have fired exactly its alerts at that time."""
-    image = Monitoring().image
-    build_image(image)
-    fires = "count by (alertname) (ALERTS{alertstate='firing'} > bool 0) > bool 0"
-    tests = [
-        {
-            "name": name,
-            "interval": "1m",
-            "input_series": [{"series": series, "values": values} for series, values in given.items()],
-            "promql_expr_test": [
-                {
-                    "expr": fires,
-                    "eval_time": at,
-                    "exp_samples": [
-                        {"labels": f'{{alertname="{alert}"}}', "value": 1} for alert in sorted(alerts)
-                    ],
-                }
-            ],
-        }
-        for name, (given, alerts) in cases.items()
-    ]
-    (tmp_path / "alerts.yml").write_text(RULES.read_text())
-    judged = {"rule_files": ["alerts.yml"], "evaluation_interval": "1m", "tests": tests}
-    (tmp_path / "cases.yml").write_text(json.dumps(judged))
-    tmp_path.chmod(0o755)
-    docker(
-        *("run", "--rm", "--network=none", f"--volume={tmp_path}:/rules:ro", "--entrypoint=promtool", image),
-        *("test", "rules", "/rules/cases.yml"),
-        timeout=800,
-    )

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from components.host import priority
-from tests.e2e.galera_service.alert_cases import judge
+from tests.e2e.galera_service.promtool import ALL_RULES, Case, judge
 from tests.unit.cli.client.fake_server import Damage, FakeServer
 from tests.unit.cli.client.server_damage import HEALTHY, PROBLEMS, WARNINGS, doctor
 
@@ -43,7 +43,7 @@ def alert_for(words: str, damage: Damage) -> set[str]:
 
 def test_each_finding_of_a_running_server_has_its_alert(tmp_path: Path) -> None:
     cases = {
-        words: (series(damage), alert_for(words, damage))
+        words: Case(series(damage), alert_for(words, damage), ALL_RULES)
         for words, damage in (PROBLEMS | WARNINGS | HEALTHY).items()
         if (damage.facts or words in HEALTHY) and "engine" not in damage.facts
         if not words.startswith(ELSEWHERE)
