@@ -135,7 +135,7 @@ def test_a_snapshot_is_restored_on_all_members(stack: Stack, keys: Keys, tmp_pat
     assert file.stat().st_mode & 0o077 == 0
     keys.put("state", "spoiled")
     keys.put("late", "x")
-    _operate("etcd-restore", "--file", str(file))
+    _operate("etcd-restore", "--file", str(file), "--yes")
     for endpoint in keys.endpoints:
         assert (keys.get("state", endpoint), keys.get("late", endpoint)) == ("good", None)
     _operate("etcd-defrag")
