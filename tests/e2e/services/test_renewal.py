@@ -23,8 +23,8 @@ from tests.e2e.stack import ROOT, Stack, await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
 
-#: How long certificates live that shall expire: longer than the `up` takes that brings them to every server.
-LIFE = timedelta(minutes=10)
+#: How long certificates live that shall expire. The `up` that installs them takes 80 s on a busy machine.
+LIFE = timedelta(minutes=5)
 
 
 def test_certificates_near_their_expiry_are_renewed_member_by_member(stack: Stack, keys: Keys) -> None:
