@@ -298,7 +298,7 @@ def test_after_a_reboot_with_a_late_disk_the_member_is_back_and_no_port_was_open
         due = time.monotonic() + DISK_DELAY_SECONDS
         while time.monotonic() < due:
             assert site.open_ports() == [22]
-        assert not is_open(machine.spec.private_ip, 2377), "Docker has started without its disk"
+        assert not site.ssh("pidof dockerd || true"), "Docker has started without its disk"
         with timed("disk to Synced"):
             machine.attach_data_disk()
             await_condition("the member Synced", site.is_synced, BOOT_SECONDS, every=3)
