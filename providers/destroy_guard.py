@@ -24,6 +24,7 @@ from providers.stateless import StatelessProvider, without_provider
 
 #: Set to a stack's name, confirms that its generated passwords are stored elsewhere, or are not needed.
 PASSWORDS_STORED = "GALERA_SWARM_PASSWORDS_STORED"
+_PROTECTION = "servers.protect"
 
 
 class DestroyRefusedError(Exception):
@@ -54,16 +55,18 @@ class DestroyGuardProvider(StatelessProvider):
 
     def configure(self, req: ConfigureRequest) -> None:
         """Note what the configuration asks to guard."""
-        servers, database, backup = (
-            json.loads(req.config.get(f"galera-swarm:{name}") or "{}") or {}
+        servers, database, section = (
+            json.loads(req.config.get(f"galera-swarm:{name}") or "null")
             for name in ("servers", "database", "backup")
         )
+        servers, database, backup = servers or {}, database or {}, section or {}
         stays, is_bucket = servers.get("existing"), (backup.get("to") or {}).get("kind") == "s3"
+        has_backups = section is not False and backup.get("enabled", True)
         is_known = backup.get("password") or backup.get("passwordStored")
         wanted = {
-            "servers.protect": '"protect": true' in json.dumps(servers),  # also of single servers
+            _PROTECTION: '"protect": true' in json.dumps(servers),  # also of single servers
             "a generated root password": stays and not database.get("rootPassword"),
-            "a generated backup password": backup.get("enabled") and (stays or is_bucket) and not is_known,
+            "a generated backup password": has_backups and (stays or is_bucket) and not is_known,
         }
         self._to_guard = [name for name, is_wanted in wanted.items() if is_wanted]
 
@@ -81,13 +84,15 @@ class DestroyGuardProvider(StatelessProvider):
         if os.environ.get(SUPERVISED):
             return
         stack = _props["stack"]
-        if added := [resource for resource in self._to_guard if resource not in _props.get("guards", ())]:
+        is_confirmed = os.environ.get(PASSWORDS_STORED) == stack
+        wanted = [name for name in self._to_guard if name == _PROTECTION or not is_confirmed]
+        if added := [name for name in wanted if name not in _props.get("guards", ())]:
             message = (
-                f"a failed or targeted `up` gave stack {stack} {' and '.join(added)}; nothing was deleted."
-                " Run `up` again, with or without that change"
+                f"a failed or targeted `up` may have given stack {stack} {' and '.join(added)}; nothing was"
+                " deleted. Complete an `up` first, with or without that change"
             )
             raise DestroyRefusedError(message)
-        if _props.get("needed") and os.environ.get(PASSWORDS_STORED) != stack:
+        if _props.get("needed") and not is_confirmed:
             message = (
                 f"data or backups of stack {stack} would stay, but their only passwords would be destroyed;"
                 f" nothing was deleted. Run `galera-swarm down --stack {stack}`; or store"

@@ -120,6 +120,16 @@ def test_only_a_complete_run_records_its_settings(stacks: Stacks) -> None:
         assert ("3307" in record["given"]) == (targets is None)
 
 
+OWN_SERVERS = {"servers": {"existing": [{"name": "a"}]}, "database": {"rootPassword": "ours"}}
+
+
+def configured_guard(config: dict[str, Any]) -> DestroyGuardProvider:
+    guard = DestroyGuardProvider()
+    sections = {f"galera-swarm:{name}": json.dumps(value) for name, value in config.items()}
+    guard.configure(ConfigureRequest(Config(sections, "galera-swarm")))
+    return guard
+
+
 @pytest.mark.parametrize(
     ("config", "refusal"),
     [
@@ -129,19 +139,32 @@ def test_only_a_complete_run_records_its_settings(stacks: Stacks) -> None:
         ({"backup": {"enabled": True, "to": S3}}, "backup password"),
         ({"backup": {"enabled": True, "to": S3, "password": "ours"}}, ""),
         ({"backup": {"enabled": True}, "servers": {"protect": False}}, ""),
+        (OWN_SERVERS, "backup password"),
+        ({"backup": {"to": S3}}, "backup password"),
+        ({**OWN_SERVERS, "backup": False}, ""),
+        ({**OWN_SERVERS, "backup": {"enabled": False}}, ""),
     ],
 )
 def test_a_destroy_minds_the_settings_of_an_incomplete_run(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, config: dict[str, Any], refusal: str
 ) -> None:
     monkeypatch.setattr("providers.lock.plain_run.PlainRun._end_with", lambda run, _: run.lock.__exit__())
-    guard, inputs = DestroyGuardProvider(), {"stack": "prod", "servers": [], "receipt": str(tmp_path / "r")}
-    earlier = guard.check({}, inputs).inputs
-    sections = {f"galera-swarm:{name}": json.dumps(value) for name, value in config.items()}
-    guard.configure(ConfigureRequest(Config(sections, "galera-swarm")))
+    inputs = {"stack": "prod", "servers": [], "receipt": str(tmp_path / "r")}
+    earlier, guard = DestroyGuardProvider().check({}, inputs).inputs, configured_guard(config)
     with pytest.raises(DestroyRefusedError, match=refusal) if refusal else nullcontext():
         guard.delete("", earlier)
     guard.delete("", guard.check(earlier, inputs).inputs)
+
+
+def test_a_confirmation_discards_an_incomplete_runs_passwords_but_lifts_no_protection(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("providers.lock.plain_run.PlainRun._end_with", lambda run, _: run.lock.__exit__())
+    monkeypatch.setenv(PASSWORDS_STORED, "prod")
+    recorded = {"stack": "prod", "servers": [], "guards": []}
+    configured_guard(OWN_SERVERS).delete("", recorded)
+    with pytest.raises(DestroyRefusedError, match=r"servers\.protect"):
+        configured_guard({"servers": {"protect": True}}).delete("", recorded)
 
 
 def test_a_renamed_stack_keeps_everything(stacks: Stacks) -> None:
