@@ -110,16 +110,19 @@ def test_every_metric_of_the_dashboards_is_there(outputs: dict[str, Any], diary:
 def test_docker_daemons_report_their_containers_and_their_swarm(
     outputs: dict[str, Any], diary: Diary
 ) -> None:
+    """The pages show only the total: after a crash, Docker counts the containers that it lost as running."""
     figures = Figures.of_stack(outputs)
-    running = 'engine_daemon_container_states_containers{state="running"}'
+    total = "sum by (instance) (engine_daemon_container_states_containers)"
     await_condition(
         "the containers that there are",
-        lambda: figures.of(running).get("docker-2") == len(on_node(SECOND, "docker ps -q").split()),
+        lambda: figures.of(total).get("docker-2") == len(on_node(SECOND, "docker ps -aq").split()),
         timeout=60,
     )
     assert sorted(figures.of("swarm_manager_leader").values()) == [0, 0, 1]
     assert figures.of('{job="engine", __name__=~"etcd_.*"}') == {}
-    assert "Running containers up to" in figures.page(show="service", name="engine", **{"for": "10m"})
+    assert "Containers, running or stopped up to" in figures.page(
+        show="service", name="engine", **{"for": "10m"}
+    )
 
 
 def test_services_that_fail(outputs: dict[str, Any], diary: Diary) -> None:
