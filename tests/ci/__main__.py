@@ -15,7 +15,7 @@ from tests.ci.runner import DEADLINE_MINUTES, Result, Schedule, execute, interru
 
 ROOT = Path(__file__).resolve().parents[2]
 #: The usual duration of these targets together. Their duration here tells how slow this machine is.
-TEST_TARGETS, TEST_MINUTES = ("make test", "make test-scripts", "make test-story"), 8
+TEST_TARGETS, TEST_MINUTES = ("make test", "make test-scripts", "make test-story"), 12
 _CAUSE_LINES = 8
 
 
