@@ -104,10 +104,10 @@ def _name(reference: str) -> str:
 
 def resources_of_state(state: Mapping[str, Any]) -> Sequence[Mapping[str, Any]]:
     """Return the resources of a state, in the format of `pulumi stack export` or of a self-managed backend's
-    file.
+    file. Both omit empty outputs, such as those of a component whose `up` has failed.
     """
     deployment = state.get("deployment") or (state.get("checkpoint") or {}).get("latest") or {}
-    return deployment.get("resources") or ()
+    return [{"outputs": {}, **resource} for resource in deployment.get("resources") or ()]
 
 
 def resource_name(key: str) -> str:

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from galera_swarm.settings import reference, schema
+from galera_swarm.settings.changes import RECORD
 from galera_swarm.settings.validation import checked, validate
 from tests.unit.settings.old_images import STATE
 
@@ -107,6 +108,8 @@ def test_the_images_of_a_stack_that_is_up_stay(
     for state, images in (
         ({"deployment": {"resources": STATE}}, ("mariadb:10.11", "haproxy:2.6")),
         ({}, ("mariadb:11.8", "haproxy:3.2")),
+        # A failed first `up` leaves components without outputs.
+        ({"deployment": {"resources": [{"urn": "a::b", "type": RECORD}]}}, ("mariadb:11.8", "haproxy:3.2")),
     ):
         settings = checked("test", tmp_path, io.StringIO(json.dumps(state)))
         assert settings is not None
