@@ -24,7 +24,7 @@ STACK_MINUTES = {
     "address": 8,
     "backups": 6,
     "single": 2,
-    "monitored": 7,
+    "monitored": 8,
 }
 _PARENTS = {
     **dict.fromkeys(
@@ -190,7 +190,7 @@ MODULES = (
     Module("galera_service/backup", 9, 1, f"{_AGENT} {_supervisor('for_agents')} operations/backup/"),
     Module("galera_service/backup_bucket", 4, 2, _AGENT),
     Module("galera_service/backup_uploads", 3, 32, _AGENT),
-    Module("galera_service/backup_continuity", 10, 29, _AGENT),
+    Module("galera_service/backup_continuity", 10, 32, _AGENT),
     Module("galera_service/backup_degraded", 8, 34, f"services/backup/ {_FAKE_CLOCKS}"),
     Module("galera_service/clock_jumps", 7, 30, "services/backup/backup_agent/clocks.py"),
     Module(
@@ -226,7 +226,7 @@ MODULES = (
         f"services/load_balancer/serve {_supervisor('drain', 'sessions', 'close_idle')}",
     ),
     Module("galera_service/sst_options", 1, 33, _SST),
-    Module("galera_service/sql_client", 1, 3, "operations/shell/"),
+    Module("galera_service/sql_client", 1, 1, "operations/shell/"),
     Module(
         "galera_service/engines",
         2,
@@ -339,7 +339,7 @@ MODULES = (
         f"{_supervisor('memory', 'priority')} components/host/shell/thrashing.sh",
     ),
     Module("galera_service/resources", 3, 15, _supervisor("lifecycle/resources", "tasks")),
-    Module("galera_service/frameworks", 3, 32, "docs/how-to/connect.md tests/e2e/galera_service/frameworks/"),
+    Module("galera_service/frameworks", 3, 22, "docs/how-to/connect.md tests/e2e/galera_service/frameworks/"),
     Module("galera_service/installers", 3, 40, "tests/e2e/galera_service/applications/"),
     Module("galera_service/tls", 5, 42, _TLS),
     Module(
@@ -418,7 +418,7 @@ MODULES = (
         alone=True,
     ),
     Module("galera_stack/trouble", 6, 14, f"{_HOSTS} providers/softlayer/ sandbox/"),
-    Module("galera_stack/upgrade", 7, 32, _UPGRADE),
+    Module("galera_stack/upgrade", 12, 29, _UPGRADE),
     Module("galera_stack/words", 1, 0, "client/ operations/galera/", "spine"),
     # It has taken 30 minutes beside a busy lane. With that figure, CI's margin would never let it start.
     Module("existing_servers", 22, 22, _EXISTING),
