@@ -5,7 +5,6 @@ galera_service/test_monitoring.py. The tests run in order. They replace the stac
 `KeepsRestarting` firing, so this module is the last to use the stack.
 """
 
-import base64
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -13,8 +12,7 @@ from typing import Any
 import pytest
 
 from bench.idle import cost_of
-from components.monitoring.config import ALERTS
-from tests.e2e.alarms import Alarms, Diary, hasty_rules
+from tests.e2e.alarms import Alarms, Diary, hasten
 from tests.e2e.cloud import boot_servers, kill_servers, node_container, on_node
 from tests.e2e.cluster import Cluster
 from tests.e2e.figures import Figures
@@ -31,14 +29,7 @@ def diary(outputs: dict[str, Any]) -> Iterator[Diary]:
     """Yield an alert diary, with the shipped rules replaced by faster ones."""
     figures = Figures.of_stack(outputs)
     await_condition("everybody answers", lambda: set(figures.of("up").values()) == {1.0}, timeout=120)
-    rules = base64.b64encode(hasty_rules().encode()).decode()
-    shipped = "docker service inspect monitoring --format '{{range .Spec.TaskTemplate.ContainerSpec.Configs}}"
-    shipped += f'{{{{if eq .File.Name "{ALERTS}"}}}}{{{{.ConfigName}}}}{{{{end}}}}{{{{end}}}}\''
-    on_node(
-        FIRST,
-        f"echo {rules} | base64 -d | docker config create hasty - && docker service update --quiet"
-        f" --config-rm $({shipped}) --config-add source=hasty,target={ALERTS} monitoring",
-    )
+    hasten(FIRST)
     made = Diary(Alarms.of_stack(outputs))
     await_condition("no alert", lambda: made.alarms.there() == {}, timeout=180)
     yield made
